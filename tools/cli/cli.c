@@ -317,6 +317,7 @@ static int run_command(struct cli *c)
 {
     char err[512];
     const struct cli_command *k = c->command;
+    SL_ASSERT(k->destroys != DESTROYS_UNSAID);
     if (!take_common(c))
         return CLI_WRONG;
     if ((int)c->args->rest_n < k->least)

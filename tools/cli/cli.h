@@ -73,10 +73,10 @@ int cli_refused(struct cli *c, const char *kind, const char *name, int16_t error
 __attribute__((format(printf, 2, 3))) int cli_wrong(struct cli *c, const char *fmt, ...);
 // Something was done: "created topic orders", a row of `kind` and `done` for programs.
 void cli_done(struct cli *c, const char *kind, const char *name, const char *done);
-// Notes a topic that the command's question may be about. The name must be in the arena.
+// Notes a topic that the command's prompt may be about. The name must be in the arena.
 void cli_pin_topic(struct cli *c, const char *name, const struct sl_uuid *id);
 // States what is at stake and asks the person, unless --yes was given. False: reported; the person declined, there is no terminal,
-// or a pinned topic was deleted or created anew while the question waited.
+// or a pinned topic was deleted or created anew while the prompt waited.
 // Call it before the command changes anything, and only from a command that has the option --yes.
 __attribute__((format(printf, 2, 3))) bool cli_sure(struct cli *c, const char *fmt, ...);
 

@@ -17,24 +17,26 @@
 const struct cli_program command_programs[] = {
     {"bench", "[compare A B|record|show] [MODE] [KEY=VALUE...]",
      "benchmark a cluster, compare two, or record its traffic for a replay", command_bench,
-     &command_bench_argp},
+     &command_bench_argp, DESTROYS_AS_NAMED},
     {"crash-check", "[OPTIONS] DIRECTORY",
      "kill a broker on this disk repeatedly, and verify that acknowledged records survive",
-     command_crash_check, &command_crash_check_argp},
+     command_crash_check, &command_crash_check_argp, DESTROYS_NOTHING},
+    {"dev", "[OPTIONS] [-- COMMAND...]", "run a temporary broker or cluster for tests and development",
+     command_dev, &command_dev_argp, DESTROYS_NOTHING},
     {"docs", "cli|config|man|metrics", "generate docs/CLI.md, CONFIG.md, METRICS.md or the man page",
-     command_docs},
+     command_docs, NULL, DESTROYS_NOTHING},
     {"format", "-t ID -c FILE", "format a node's log directories with a cluster id", command_format,
-     &command_format_argp},
+     &command_format_argp, DESTROYS_NOTHING},
     {"import-zookeeper", "[OPTIONS] DIRECTORY", "migrate a log directory of Kafka in ZooKeeper mode",
-     command_import_zookeeper, &command_import_zookeeper_argp},
+     command_import_zookeeper, &command_import_zookeeper_argp, DESTROYS_AS_NAMED},
     {"log", "dump|check|give-up", "dump log files, check them for corruption, or give up lost data",
-     command_log, &command_log_argp},
+     command_log, &command_log_argp, DESTROYS_AS_NAMED},
     {"recover-quorum", "-c FILE", "make the surviving controller the only voter of a lost quorum",
-     command_recover_quorum, &command_recover_quorum_argp},
+     command_recover_quorum, &command_recover_quorum_argp, DESTROYS_IF_CONFIRMED},
     {"tier", "check|claim|purge|recall|restore -c FILE",
      "verify the remote store of tiered storage, or get records back from it", command_tier,
-     &command_tier_argp},
-    {"version", "", "print the version and build information", command_version},
+     &command_tier_argp, DESTROYS_AS_NAMED},
+    {"version", "", "print the version and build information", command_version, NULL, DESTROYS_NOTHING},
 };
 const size_t command_programs_n = SL_ARRAY_LEN(command_programs);
 
@@ -58,6 +60,7 @@ int main(int argc, char **argv)
     for (size_t i = 0; argc > 1 && i < command_programs_n; i++) {
         if (strcmp(command_programs[i].name, argv[1]) != 0)
             continue;
+        SL_ASSERT(command_programs[i].destroys != DESTROYS_UNSAID);
         snprintf(name, sizeof(name), "sluice %s", command_programs[i].name);
         argv[1] = name;
         return command_programs[i].run(argc - 1, argv + 1);

@@ -223,6 +223,8 @@ static void test_table(void **state)
 {
     for (const struct cli_command *k = cli_commands; k->name; k++) {
         bool letters[128] = {0};
+        if (k->destroys == DESTROYS_UNSAID)
+            fail_msg("%s does not say what it can destroy", k->name);
         assert_true(k->run && strlen(k->doc) > 5 && k->doc[strlen(k->doc) - 1] != '.');
         const struct cli_option *lists[] = {k->options, cli_common};
         for (size_t i = 0; i < 2; i++) {
@@ -233,6 +235,8 @@ static void test_table(void **state)
                 assert_true(strlen(o->doc) > 5);
             }
         }
+        if (k->destroys == DESTROYS_IF_CONFIRMED && !letters['y'])
+            fail_msg("%s asks, so a script needs --yes", k->name);
     }
 }
 

@@ -244,6 +244,15 @@ static bool load_idle(struct cli *c, const char *name, bool may_be_new, struct g
            (!g->members_n || !cli_refused(c, "group", name, KERR_NON_EMPTY_GROUP, KP_STR_NULL));
 }
 
+// The offsets belong to the topics as they are now. False: reported.
+static bool pin_topics(struct cli *c, const struct reset *r)
+{
+    for (uint32_t i = 0; i < r->parts_n; i++)
+        if ((!i || strcmp(r->parts[i].topic, r->parts[i - 1].topic) != 0) && !topic_pin(c, r->parts[i].topic))
+            return false;
+    return true;
+}
+
 int group_reset(struct cli *c)
 {
     const char *name = c->args->rest[0];
@@ -264,6 +273,8 @@ int group_reset(struct cli *c)
         print(c, name, &r);
     if (cli_flag(c, "dry-run"))
         return cli_status(c);
+    if (!cli_flag(c, "yes") && c->args->rest_n == 1 && !pin_topics(c, &r))
+        return CLI_FAILED;
     if (!cli_sure(c, "the offsets of group %s will be reset as shown", name) ||
         !commit(c, &g, r.parts, r.parts_n))
         return CLI_FAILED;

@@ -15,8 +15,8 @@ bool topic_responded(struct cli *c, int rc);
 bool topic_metadata(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out);
 // The same, but topics that do not exist are told, with the name that may have been meant, and left out.
 bool topic_existing(struct cli *c, const char *const *names, uint32_t n, struct kp_metadata_response *out);
-// For a question that is about this topic: notes its id with cli_pin_topic, if it exists. topic_existing does that for the topics that it
-// is given, in a command that may ask. False: told.
+// For a prompt that is about this topic: notes its id with cli_pin_topic, if it exists. topic_existing does that for the topics that it
+// is given, in a command that may ask. False: reported.
 bool topic_pin(struct cli *c, const char *name);
 // Replaces patterns among the arguments from `first` on with the topics that match: orders.* as in a shell, or a regular
 // expression that begins with ^. Internal topics match only a pattern that begins with __. False: reported.
