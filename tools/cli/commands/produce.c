@@ -266,6 +266,16 @@ static int json_headers(struct producing *p, const struct json *j, struct record
     return 0;
 }
 
+// What `sluice consume --decode` and the console's export print beside a key's or value's bytes. Without those it would be lost.
+static bool describes_bytes(const struct json *j, const char *name)
+{
+    if (!strcmp(name, "key_decoded") || !strcmp(name, "key_error"))
+        return json_member(j, "key") || json_member(j, "key_base64");
+    if (!strcmp(name, "value_decoded") || !strcmp(name, "value_error"))
+        return json_member(j, "value") || json_member(j, "value_base64");
+    return false;
+}
+
 // The first field that has no meaning here; NULL: none.
 static const char *unknown_field(const struct producing *p, const struct json *j)
 {
@@ -277,7 +287,8 @@ static const char *unknown_field(const struct producing *p, const struct json *j
             k++;
         bool key = !strcmp(j->items[i].name, "key_decoded"),
              decoded = key || !strcmp(j->items[i].name, "value_decoded");
-        if (k == SL_ARRAY_LEN(known) && !(decoded && schema_of(p, key)))
+        if (k == SL_ARRAY_LEN(known) && !(decoded && schema_of(p, key)) &&
+            !describes_bytes(j, j->items[i].name))
             return j->items[i].name;
     }
     return NULL;
