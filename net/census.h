@@ -16,6 +16,7 @@ struct census_seen {
     bool follower;        // its last Fetch was a follower's
     bool counted;         // in health.clients
     bool api_versions_v0; // it has sent that version
+    bool refused;         // its authentication has failed, or it tried to do without
 };
 struct census_row {
     struct census_seen seen;

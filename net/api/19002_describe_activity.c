@@ -54,7 +54,8 @@ static void add_connection(struct state *st, const struct census_row *c)
         .idle_ms = st->now > c->active ? (int64_t)((st->now - c->active) / 1000000) : 0,
         .open = c->open,
         .throttled = c->throttled,
-        .internal = c->internal};
+        .internal = c->internal,
+        .refused = c->seen.refused};
 }
 
 static void add_connections(struct state *st, const struct net *n)

@@ -36,5 +36,6 @@ void lockout_note_plaintext(struct conn *c)
 
 void lockout_note_authentication(struct conn *c, const char *remedy)
 {
+    c->seen.refused = true;
     note(c, RECENT_AUTHENTICATIONS, remedy);
 }
