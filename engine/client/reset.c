@@ -105,6 +105,8 @@ int reset_place(struct reset *r, enum reset_kind kind, int64_t n)
     // The end comes before the time, so that a record which is written between the two requests is not skipped.
     int rc = list(r, CLIENT_EARLIEST, &begin);
     rc = rc ? rc : list(r, CLIENT_LATEST, &end);
+    r->begins = begin;
+    r->ends = end;
     rc = rc || r->adjusted ? rc : check_range(r, kind, n, end);
     rc = rc || kind != RESET_TIME ? rc : list(r, n, &timed);
     for (uint32_t i = 0; i < r->parts_n && !rc; i++) {

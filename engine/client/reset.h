@@ -24,6 +24,8 @@ struct reset {
     // The partitions to move, each once.
     struct client_part *parts;
     uint32_t parts_n;
+    // Set by reset_place: the start and end offsets of `parts`, in their order.
+    const struct client_part *begins, *ends;
     // May be NULL. It is called for each partition whose new `offset` is not the one that was asked for: `wanted` lies outside of the log,
     // or is -1 for a time without a record. A caller that reports this gets no -ERANGE.
     void (*adjusted)(const struct reset *r, const struct client_part *p, int64_t wanted);

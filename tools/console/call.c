@@ -121,6 +121,16 @@ static void mark_read_only(struct kp_describe_configs_response_describe_configs_
     }
 }
 
+// As client_ask. The reason of a failure is always that of the view's own client.
+static int forward(struct exchange *x, struct client_to to, int16_t key, const void *req, void *resp)
+{
+    if (to.route != CLIENT_CONTROLLER)
+        return client_ask(x->view->client, to, key, req, resp, &x->arena);
+    struct client *c = view_controller_client(x->view);
+    int rc = client_ask(c, to, key, req, resp, &x->arena);
+    return rc ? client_fail(x->view->client, rc, "%s", client_error(c)) : 0;
+}
+
 void serve_call(struct exchange *x)
 {
     char err[512];
@@ -159,7 +169,7 @@ void serve_call(struct exchange *x)
     if (key == KEY_METADATA) // else who may only read makes topics
         ((struct kp_metadata_request *)req)->allow_auto_topic_creation = false;
     to.below = (int16_t)(version + 1);
-    int rc = client_ask(x->view->client, to, key, req, resp, &x->arena);
+    int rc = forward(x, to, key, req, resp);
     const struct kp_describe_configs_response *configs = !rc && key == KEY_DESCRIBE_CONFIGS ? resp : NULL;
     for (int32_t i = 0; configs && i < configs->results_n; i++)
         mark_read_only(&configs->results[i]);

@@ -37,6 +37,7 @@ struct console_view {
     struct list_node node;
     struct console *k;
     struct client *client;
+    struct client *to_controller; // see view_controller_client
     struct prober *prober;
     struct link_security *login; // of a user who signed in; NULL: the console's own
     uint32_t refs;
@@ -161,6 +162,9 @@ void view_release(struct console_view *v); // NULL is none
 void view_tick(struct console_view *v);
 // Fiber. A survey that is as new as can be had without a long wait. NULL: refused.
 const struct survey *view_survey(struct exchange *x);
+// The client for requests to the controller, which knows the brokers that v->client knows. Without a quorum a broker holds such
+// a request for seconds, and with it all later ones of the connection.
+struct client *view_controller_client(struct console_view *v);
 void view_print_totals(struct exchange *x);
 void view_print_lag(struct exchange *x, struct kp_str group);
 
@@ -194,6 +198,8 @@ void serve_schema_save(struct exchange *x);
 // `rc` is the result of the check. Warnings and losses get status 409, until "accepted" in the request is the response's "accept".
 struct vet;
 bool x_vetted(struct exchange *x, const struct vet *v, int rc);
+// Refuses with status 409 and `text`. A request that has `accept` as its "accepted" has the person's consent.
+void x_ask(struct exchange *x, const char *text, const char *accept);
 // For a change whose page has asked already: the request must have "confirmed":true.
 bool x_confirmed(struct exchange *x);
 bool guard_topic(struct exchange *x, struct kp_str topic); // may its records or partitions be changed?

@@ -25,8 +25,7 @@ static const char *text_of(struct exchange *x, struct kp_str s)
     return s.n > 0 ? must_have(arena_strndup(&x->arena, s.p, (size_t)s.n)) : "";
 }
 
-// Has the findings accepted, by a request that repeats the response's "accept".
-static void ask(struct exchange *x, const char *text, const char *accept)
+void x_ask(struct exchange *x, const char *text, const char *accept)
 {
     x->status = 409;
     sbuf_reset(&x->out);
@@ -51,7 +50,7 @@ bool x_vetted(struct exchange *x, const struct vet *v, int rc)
     else if (v->worst == VET_REFUSAL)
         x_refuse(x, 400, "%s", sbuf_cstr(&text));
     else if (text.len && (!accepted || strcmp(accepted, sbuf_cstr(&gist)) != 0))
-        ask(x, sbuf_cstr(&text), sbuf_cstr(&gist));
+        x_ask(x, sbuf_cstr(&text), sbuf_cstr(&gist));
     sbuf_free(&text);
     sbuf_free(&gist);
     return x->status == 200;

@@ -1,5 +1,9 @@
-// This file writes one record. Its key and value are JSON if the registry has a schema for them, unless the request says "plain".
+// This file writes one record. Its key and value are JSON if the registry has a schema for them. One that cannot be encoded is written
+// as plain text only if the request says "plain", or repeats the refusal's "accept" in "accepted".
 #include "tools/console/console_private.h"
+
+#include <errno.h>
+#include <string.h>
 
 #include "engine/client/writer.h"
 #include "tools/schema/client/sample.h"
@@ -10,6 +14,7 @@ struct new_record {
     struct record_header headers[CONSOLE_HEADERS_MAX];
     uint32_t headers_n;
     struct decoded encoded_key, encoded_value;
+    const char *plain; // the parts that could not be encoded, in words; NULL: none
 };
 
 // False: it is neither text nor null. Taken for null, a value would delete its key.
@@ -40,9 +45,9 @@ static bool read_record(struct exchange *x, int32_t partitions, struct new_recor
     return ok;
 }
 
-// `has_ids`: the topic's last records have schema ids there. False: refused, with the status that "plain" overrides.
+// `has_ids`: the topic's last records have schema ids there. False: it stays plain text, and `objections` has a line that says why.
 static bool encode(struct exchange *x, bool key, bool has_ids, struct record_bytes *b,
-                   struct decoded *encoded)
+                   struct decoded *encoded, struct sbuf *objections)
 {
     char subject[DECODER_SUBJECT_MAX], why[512];
     struct decoder *d = x->k->decoder;
@@ -55,24 +60,32 @@ static bool encode(struct exchange *x, bool key, bool has_ids, struct record_byt
     if (b->len < 0)
         return true;
     enum decoder_found found = decoder_find(d, &s, why, sizeof(why));
-    if (found == DECODER_FOUND && decoder_encode(d, &s, *b, encoded))
+    if (found == DECODER_FOUND && decoder_encode(d, &s, *b, encoded)) {
         *b = record_bytes_make(encoded->json.data, encoded->json.len);
-    else if (found == DECODER_FOUND)
-        x_refuse(x, 409,
-                 "The %s of this topic have a schema (%.200s, version %d), which this one does not fit: %s",
-                 what, s.subject, s.version, encoded->problem);
+        return true;
+    }
+    const char *between = objections->len ? "\n" : "";
+    if (found == DECODER_FOUND)
+        sbuf_printf(
+            objections,
+            "%sThe %s of this topic have a schema (%.200s, version %d), which this one does not fit: %s",
+            between, what, s.subject, s.version, encoded->problem);
     else if (found == DECODER_UNUSABLE || has_ids || s.subject == named || decoder_has_file(d, topic, key))
-        x_refuse(x, 409,
-                 "The %s of this topic are encoded with a schema, but the console cannot use it: %s. "
-                 "Consumers that expect the schema "
-                 "would fail at plain text.",
-                 what, why);
+        sbuf_printf(objections,
+                    "%sThe %s of this topic are encoded with a schema, but the console cannot use it: %s. "
+                    "Consumers that expect the schema would fail at plain text.",
+                    between, what, why);
     else if (found == DECODER_UNKNOWN)
-        x_refuse(x, 409,
-                 "The console cannot find out whether the %s of this topic have a schema: %s. Consumers that "
-                 "expect one would fail at plain text.",
-                 what, why);
-    return x->status == 200;
+        sbuf_printf(
+            objections,
+            "%sThe console cannot find out whether the %s of this topic have a schema: %s. Consumers that "
+            "expect one would fail at plain text.",
+            between, what, why);
+    else
+        return true;
+    sbuf_reset(&encoded->json);
+    *encoded->problem = 0;
+    return false;
 }
 
 // A header with another schema's id would override the one in front of the data.
@@ -88,37 +101,47 @@ static void drop_old_ids(struct new_record *r)
 
 static bool encode_record(struct exchange *x, struct new_record *r)
 {
-    if (x_flag(x, "plain"))
-        return true;
+    struct sbuf objections = {0};
+    const char *accepted = x_text(x, "accepted");
     fiber_lock(&x->k->reading);
     struct schema_use use = schema_use_sample(x->view->client, x_text(x, "topic"), r->partition);
     fiber_unlock(&x->k->reading);
-    bool ok = encode(x, false, use.values, &r->value, &r->encoded_value) &&
-              encode(x, true, use.keys, &r->key, &r->encoded_key);
+    bool value = encode(x, false, use.values, &r->value, &r->encoded_value, &objections),
+         key = encode(x, true, use.keys, &r->key, &r->encoded_key, &objections);
+    r->plain = key && value ? NULL : key ? "value" : value ? "key" : "key and value";
+    if (r->plain && !x_flag(x, "plain") && (!accepted || strcmp(accepted, r->plain) != 0))
+        x_ask(x, sbuf_cstr(&objections), r->plain);
+    sbuf_free(&objections);
     drop_old_ids(r);
-    return ok;
+    return x->status == 200;
 }
 
-static void put_written(struct sbuf *out, const struct writer *w, const char *warning)
+static void put_written(struct sbuf *out, const struct writer *w, const struct new_record *r)
 {
+    const char *warning = *r->encoded_value.problem ? r->encoded_value.problem : r->encoded_key.problem;
     put_count(out, "partition", w->last_offset < 0 ? -1 : w->last_partition);
     put_count(out, "offset", w->last_offset);
     if (*warning)
         put_text(out, "warning", kp_str_of(warning));
+    if (r->plain)
+        json_put_text(out, "plain", r->plain);
 }
 
 static void write_record(struct exchange *x, const struct new_record *r)
 {
     struct writer w;
-    const char *warning = *r->encoded_value.problem ? r->encoded_value.problem : r->encoded_key.problem;
     int rc = writer_open(&w, x->view->client, x_text(x, "topic"), BATCH_CODEC_NONE, -1);
+    bool opened = !rc;
     rc = rc ? rc
             : writer_add(&w, r->partition, reactor_wall_ms(x->k->r), r->key, r->value, r->headers,
                          r->headers_n);
-    if (rc || writer_flush(&w))
+    rc = rc ? rc : writer_flush(&w);
+    if (!rc)
+        put_written(&x->out, &w, r);
+    else if (!opened || rc == -EPROTO || rc == -EMSGSIZE) // it was never sent, or the broker has rejected it
         x_lost(x);
     else
-        put_written(&x->out, &w, warning);
+        x_lost_change(x);
     writer_close(&w);
     x_changed(x, "Produce");
 }

@@ -112,7 +112,7 @@ struct reading {
     struct reader reader;
     struct search *search;
     int64_t left, shown, scanned, bytes;
-    int64_t unread; // records that did not match, but whose fields could not be read
+    int64_t unread; // records that may match, but whose fields could not be read
     uint64_t until;
     bool exports;
     struct sbuf lines;      // of an export
@@ -192,10 +192,12 @@ static bool take(void *arg, const struct reader_record *r)
     decoder_run(k->decoder, x_registry_login(g->x), r->part->topic, &r->r, false, &value);
     shown.key = json_or(&key, r->r.key);
     shown.value = json_or(&value, r->r.value);
-    enum search_verdict verdict = search_judge(g->search, &shown);
+    const struct search_undecoded undecoded = {.key = *key.problem && !key.json.len,
+                                               .value = *value.problem && !value.json.len};
+    enum search_verdict verdict = search_judge(g->search, &shown, undecoded);
     g->scanned++;
     g->bytes += r->r.size;
-    g->unread += verdict == SEARCH_TOO_LARGE || (verdict == SEARCH_NO && *value.problem && !value.json.len);
+    g->unread += verdict == SEARCH_UNKNOWN;
     if (verdict == SEARCH_YES && !g->exports) {
         put_record(g, r, &key, &value);
         g->left--;
@@ -287,13 +289,12 @@ static int list_records(struct reading *g, const struct client_topic *t)
     return rc;
 }
 
-static int export_records(struct reading *g, const struct client_topic *t)
+static int export_records(struct reading *g)
 {
     struct exchange *x = g->x;
     g->left = 1;
     g->reader.committed = g->reader.takes_aborted = true;
     g->reader.reset = READER_NO_RESET;
-    put_id(x, t);
     int rc = run(g);
     if (rc == -ERANGE)
         (void)client_fail(
@@ -326,7 +327,8 @@ static void read_piece(struct reading *g)
             "parts: must be a list of {partition, at, until}, each partition of the topic at most once.");
         return;
     }
-    if (g->exports ? export_records(g, t) : list_records(g, t)) {
+    put_id(x, t);
+    if (g->exports ? export_records(g) : list_records(g, t)) {
         x_lost(x);
         return;
     }

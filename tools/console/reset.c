@@ -117,6 +117,8 @@ void serve_reset(struct exchange *x)
         put_count(&x->out, "partition", r.parts[i].partition);
         put_count(&x->out, "offset", reset_committed(&r, &r.parts[i]));
         put_count(&x->out, "to", r.parts[i].offset);
+        put_count(&x->out, "begin", r.begins[i].offset);
+        put_count(&x->out, "end", r.ends[i].offset);
         sbuf_putc(&x->out, '}');
     }
     sbuf_putc(&x->out, ']');

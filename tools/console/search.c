@@ -14,6 +14,9 @@ enum { STEPS_MAX = 16, CONDITIONS_MAX = 16, TREE_BYTES = 16 << 20, NUMBER_MAX = 
 enum root { ROOT_VALUE, ROOT_KEY, ROOT_HEADER };
 enum op { OP_NE, OP_LE, OP_GE, OP_EQ, OP_LT, OP_GT, OP_HAS, OP_EXISTS };
 static const char *const OPS[] = {"!=", "<=", ">=", "=", "<", ">", "~"};
+static const char STRAIGHT_QUOTES[] = "a word, a number or text in straight double quotes";
+static const char ONE_OPERATOR[] =
+    "one of = != < <= > >= ~, and double quotes around a value with such signs,";
 
 struct condition {
     enum root root;
@@ -178,6 +181,27 @@ static void skip_blanks(const char **p)
         (*p)++;
 }
 
+// Only straight double quotes delimit text. Others, as a word processor makes them, would become a part of the word.
+static bool begins_with_other_quote(const char *p)
+{
+    static const char *const quotes[] = {"'",      "`",      "\u2018", "\u2019", "\u201a",
+                                         "\u201c", "\u201d", "\u201e", "\u00ab", "\u00bb"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(quotes); i++)
+        if (!strncmp(p, quotes[i], strlen(quotes[i])))
+            return true;
+    return false;
+}
+
+// Whether a word has one of the signs for !=, <= and >=.
+static bool has_comparison_sign(struct kp_str word)
+{
+    static const char *const signs[] = {"\u2260", "\u2264", "\u2265"};
+    for (size_t i = 0; i < SL_ARRAY_LEN(signs); i++)
+        if (memmem(word.p, (size_t)word.n, signs[i], strlen(signs[i])))
+            return true;
+    return false;
+}
+
 // A JSON string, or a word up to one of `ends`.
 static bool read_text(struct search *s, const char **p, const char *ends, struct kp_str *out)
 {
@@ -210,8 +234,14 @@ static const char *read_path(struct search *s, const char **p, struct condition 
         bool quoted = **p == '"';
         if (c->steps_n == STEPS_MAX)
             return "a path of at most 16 names";
+        if (begins_with_other_quote(*p))
+            return STRAIGHT_QUOTES;
         if (!read_text(s, p, " \t\r\n.[]=!<>~\"", &c->steps[c->steps_n]))
             return "a field's name";
+        if (!quoted && has_comparison_sign(c->steps[c->steps_n])) {
+            *p = c->steps[c->steps_n].p;
+            return ONE_OPERATOR;
+        }
         if (bracket && **p != ']')
             return "]";
         *p += bracket;
@@ -237,12 +267,18 @@ static const char *read_condition(struct search *s, const char **p, struct condi
         c->op++;
     if (c->op == OP_EXISTS)
         return NULL;
+    const char *op = *p;
     *p += strlen(OPS[c->op]);
     *p += c->op == OP_EQ && **p == '=';
+    bool seeks_text = c->op == OP_HAS && is_blank(**p); // such as `value ~ <order>`
     skip_blanks(p);
+    if (**p && strchr("=!<>~", **p) && !seeks_text) { // `=>100` would be equality with the text `>100`
+        *p = op;
+        return ONE_OPERATOR;
+    }
     c->quoted = **p == '"';
-    if (**p == '\'' || !read_text(s, p, " \t\r\n", &literal))
-        return "a word, a number or text in double quotes";
+    if (begins_with_other_quote(*p) || !read_text(s, p, " \t\r\n", &literal))
+        return STRAIGHT_QUOTES;
     fold(s, &c->literal, literal.p, (size_t)literal.n);
     c->numeric = !c->quoted && number_of(sbuf_cstr(&c->literal), c->literal.len, &c->number);
     if (orders(c->op) && !c->quoted && !c->numeric && is_amount(sbuf_cstr(&c->literal))) {
@@ -423,33 +459,48 @@ static bool holds_for_number(struct search *s, const struct condition *c, struct
     return number.len && compares_as(s, c, number.p, (size_t)number.len, true);
 }
 
-enum search_verdict search_judge(struct search *s, const struct record *r)
+// Whether a condition on the key or value `b` holds, with OP_NE as OP_EQ. *tree is its JSON, which the first condition parses.
+static enum search_verdict judge_part(struct search *s, const struct condition *c, struct record_bytes b,
+                                      bool undecoded, const struct json **tree)
 {
     static const struct json null = {.type = JSON_NULL};
+    char why[200] = "";
+    bool whole = !c->steps_n;
+    if (whole && c->root == ROOT_KEY && holds_for_number(s, c, b))
+        return SEARCH_YES;
+    if (whole && c->root == ROOT_KEY && c->numeric &&
+        key_as_number(s, b).len) // a large one looks like a schema id
+        undecoded = false;
+    if (whole && !c->quoted && !strcmp(sbuf_cstr(&c->literal), "null")) // a tombstone needs no schema
+        undecoded = false;
+    if (!*tree && b.len)
+        *tree = b.len < 0 ? &null : json_parse((const char *)b.p, (size_t)b.len, &s->trees, why, sizeof(why));
+    if ((!*tree && !whole && strstr(why, "memory")) || (undecoded && orders(c->op)))
+        return SEARCH_UNKNOWN;
+    if (*tree ? holds_at(s, c, 0, *tree) : whole && compares(s, c, b.p, (size_t)b.len))
+        return SEARCH_YES;
+    return undecoded ? SEARCH_UNKNOWN : SEARCH_NO;
+}
+
+// One condition that is known to fail decides, whatever else is unknown.
+enum search_verdict search_judge(struct search *s, const struct record *r, struct search_undecoded undecoded)
+{
     const struct json *trees[2] = {NULL, NULL}; // by root
-    if (!finds_text(s, r))
+    bool unknown = !finds_text(s, r);
+    if (unknown && !undecoded.value && !(undecoded.key && !key_as_number(s, r->key).len))
         return SEARCH_NO;
     arena_reset(&s->trees);
     for (const struct condition *c = s->conditions; c < s->conditions + s->conditions_n; c++) {
-        struct record_bytes b = c->root == ROOT_KEY ? r->key : r->value;
-        char why[200] = "";
-        bool holds;
-        if (c->root == ROOT_HEADER) {
-            holds = holds_in_headers(s, c, r);
-        } else {
-            if (!trees[c->root] && b.len)
-                trees[c->root] =
-                    b.len < 0 ? &null
-                              : json_parse((const char *)b.p, (size_t)b.len, &s->trees, why, sizeof(why));
-            if (!trees[c->root] && c->steps_n && strstr(why, "memory"))
-                return SEARCH_TOO_LARGE;
-            holds = trees[c->root] ? holds_at(s, c, 0, trees[c->root])
-                                   : !c->steps_n && compares(s, c, b.p, (size_t)b.len);
-        }
-        if (!holds && c->root == ROOT_KEY && !c->steps_n)
-            holds = holds_for_number(s, c, r->key);
-        if (holds == (c->op == OP_NE))
+        enum search_verdict holds;
+        if (c->root == ROOT_HEADER)
+            holds = holds_in_headers(s, c, r) ? SEARCH_YES : SEARCH_NO;
+        else if (c->root == ROOT_KEY)
+            holds = judge_part(s, c, r->key, undecoded.key, &trees[ROOT_KEY]);
+        else
+            holds = judge_part(s, c, r->value, undecoded.value, &trees[ROOT_VALUE]);
+        if (holds == (c->op == OP_NE ? SEARCH_YES : SEARCH_NO))
             return SEARCH_NO;
+        unknown |= holds == SEARCH_UNKNOWN;
     }
-    return SEARCH_YES;
+    return unknown ? SEARCH_UNKNOWN : SEARCH_YES;
 }

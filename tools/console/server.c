@@ -219,6 +219,7 @@ void console_close(struct console *k)
     {
         struct console_view *v = list_entry(node, struct console_view, node);
         client_give_up(v->client);
+        client_give_up(v->to_controller);
         prober_give_up(v->prober);
     }
     if (k->decoder)

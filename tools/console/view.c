@@ -8,6 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/must.h"
+#include "proto/gen/metadata_response.h"
+
 enum { TIMEOUT_MS = 8000, PAST_GROUPS_MAX = 5000, WATCHED_SHARE = 50, IDLE_SHARE = 300 };
 static const uint32_t STEPS[SPANS] = {10, 600};
 // NAMEPartial is above 0 in a step in which NAME was only a lower bound, or not known.
@@ -189,13 +192,36 @@ struct console_view *view_open(struct console *k, struct link_security *login, c
     }
     struct console_view *v = malloc(sizeof(*v));
     SL_ASSERT(v);
+    struct client *to_controller = must_have(client_create(k->r, &cfg, err, cap));
     cfg.timeout_ms = 0; // the same patience as `sluice status`, for the same verdict
-    *v = (struct console_view){
-        .k = k, .client = c, .prober = prober_create(c, &cfg), .login = login, .refs = 1};
+    *v = (struct console_view){.k = k,
+                               .client = c,
+                               .to_controller = to_controller,
+                               .prober = prober_create(c, &cfg),
+                               .login = login,
+                               .refs = 1};
     for (enum series_span i = 0; i < SPANS; i++)
         series_init(&v->totals[i], i, STEPS[i], SL_ARRAY_LEN(TOTALS));
     list_push_back(&k->views, &v->node);
     return v;
+}
+
+// The addresses that the console was started with may all be down by the time of the first such request.
+struct client *view_controller_client(struct console_view *v)
+{
+    uint32_t n = client_nodes_n(v->client);
+    struct kp_metadata_response known = {.controller_id = client_controller(v->client),
+                                         .brokers = must_calloc(n + 1, sizeof(*known.brokers))};
+    for (uint32_t i = 0; i < n; i++) {
+        const struct client_address *a = client_node(v->client, i);
+        if (a->id >= 0)
+            known.brokers[known.brokers_n++] = (struct kp_metadata_response_metadata_response_broker){
+                .node_id = a->id, .host = kp_str_of(a->host), .port = a->port};
+    }
+    if (known.brokers_n)
+        client_nodes_take(v->to_controller, &known);
+    free(known.brokers);
+    return v->to_controller;
 }
 
 struct console_view *view_hold(struct console_view *v)
@@ -208,6 +234,7 @@ static void destroy_fiber(void *arg)
 {
     struct console_view *v = arg;
     client_destroy(v->client);
+    client_destroy(v->to_controller);
     prober_destroy(v->prober);
     link_security_free(v->login);
     survey_free(v->survey);

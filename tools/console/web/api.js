@@ -22,16 +22,21 @@ export function onSignInElsewhere(changed) {
     addEventListener('storage', event => (event.key ?? STORED) === STORED && changed());
 }
 
+/** Whether a request changes the cluster or the registry.
+ * @param {string} name @param {{api?: string}} body */
+const changes = (name, body) => ['produce', 'acl', 'user', 'schema-save'].includes(name) || /Create|Delete|Alter|Commit/.test(body.api ?? '');
+
 /** @template {keyof Answers} Name @param {Name} name @param {object} body @returns {Promise<Answers[Name]>} */
 export async function api(name, body = {}) {
     const id = localStorage.getItem(STORED);
     const headers = { 'Content-Type': 'application/json', ...(id && { 'Sluice-Session': id }) };
-    const response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(body) }).catch(() => {
-        throw new Refusal('The console does not respond.', 0);
-    });
-    if (response.ok) return response.json();
-    const { error, accept } = await response.json().catch(() => ({ error: `HTTP status ${response.status}` }));
-    throw new Refusal(error, response.status, accept);
+    const response = await fetch(`api/${name}`, { method: 'POST', headers, body: JSON.stringify(body) }).catch(() => null);
+    const answer = await response?.json().catch(() => null), status = response && !response.ok ? response.status : 0;
+    if (answer && !status) return answer;
+    if (answer?.error) throw new Refusal(answer.error, status, answer.accept);
+    // The console's own response was lost, also if a proxy has sent one in its place.
+    const unsure = changes(name, body) && (!status || status >= 500) ? ' The change may or may not have been made.' : '';
+    throw new Refusal(`${status ? `HTTP status ${status}.` : 'The console does not respond.'}${unsure}`, status);
 }
 
 /** A request of Kafka's protocol; an error anywhere in its answer is thrown.

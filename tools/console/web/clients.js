@@ -8,11 +8,20 @@ import { traffic } from './traffic.js';
 
 /** @typedef {Connection & {connections: number}} Client */
 
+/** Clients such as librdkafka open spare connections, and close them in the middle of SASL. Those are left out
+ * if the same client has authenticated on another. A connection that the broker has refused always stays.
+ * @param {Connection[]} connections */
+function withoutSpares(connections) {
+    const keyOf = (/** @type {Connection} */ c) => JSON.stringify([c.id, c.address, c.listener]);
+    const authenticated = new Set(connections.filter(c => c.user !== null).map(keyOf));
+    return connections.filter(c => c.user !== null || c.refused || !authenticated.has(keyOf(c)));
+}
+
 /** @param {Connection[]} connections @returns {Client[]} */
 function byClient(connections) {
     /** @type {Map<string, Client>} */
     const clients = new Map();
-    for (const c of connections) {
+    for (const c of withoutSpares(connections)) {
         const key = JSON.stringify([c.id, c.address, c.user, c.listener]), had = clients.get(key);
         clients.set(key, !had ? { ...c, connections: Number(c.open) } : {
             ...c, software: c.software || had.software, connections: had.connections + Number(c.open), produces: had.produces + c.produces,

@@ -7,11 +7,12 @@ const PAGE = 50, WINDOW_MAX = 20000;
 const BUDGET_BYTES = 256e6, BUDGET_MS = 10000;
 
 export class Cursor {
-    /** @param {Query} query
-     * @param {Stretch[]} stretches @param {boolean} backwards */
-    constructor(query, stretches, backwards) {
+    /** @param {Query} query @param {Stretch[]} stretches @param {boolean} backwards
+     * @param {string} id of the topic that the offsets belong to */
+    constructor(query, stretches, backwards, id) {
         const window = Math.min(PAGE, Math.ceil(10 * PAGE / stretches.length));
         this.query = query;
+        this.id = id;
         this.backwards = backwards;
         /** `at` to `until` is not read yet; `found` is read and not handed out, the next one last. */
         this.parts = stretches.map(stretch => ({ ...stretch, window, found: /** @type {Message[]} */ ([]) }));
@@ -34,7 +35,8 @@ export class Cursor {
         /** @type {Message[]} */
         const found = [];
         while ((parts = parts.filter(p => p.at < p.until)).length && wanted()) {
-            const { records, next, scanned, bytes, unread } = await api('records', { ...this.query, parts: parts.slice(0, 2000) });
+            const { id, records, next, scanned, bytes, unread } = await api('records', { ...this.query, parts: parts.slice(0, 2000) });
+            if (id !== this.id) throw new Error('The topic was deleted and created anew. Press Show.');
             if (next.every((at, i) => at <= parts[i].at)) throw new Error('The records are currently unavailable.');
             parts = parts.map((p, i) => ({ ...p, at: next[i] ?? p.at }));
             found.push(...records);

@@ -55,11 +55,15 @@ async function preview(group, wanted) {
     const table = new Table([
         words('Topic', m => m.topic), figure('Partition', m => m.partition), figure('Current offset', m => m.offset), figure('New offset', m => m.to),
     ], { size: 10 });
-    const total = (/** @type {number} */ sign) => sum(moves.map(m => Math.max(0, sign * (m.to - (m.offset ?? m.to)))));
+    // An offset may lie outside of the log, where there are no records to read or to skip.
+    const from = (/** @type {Move} */ m) => Math.min(Math.max(m.offset ?? m.to, m.begin), m.end);
+    const total = (/** @type {number} */ sign) => sum(moves.map(m => Math.max(0, sign * (m.to - from(m)))));
+    const deleted = sum(moves.map(m => Math.max(0, m.begin - (m.offset ?? m.begin))));
     const fresh = moves.filter(m => m.offset === null).length;
     const effect = [`${many(total(-1), 'record')} will be read again, and ${count(total(1))} skipped.`,
+        deleted > 0 && ` ${many(deleted, 'unread record')} ${deleted === 1 ? 'was' : 'were'} deleted before this reset.`,
         fresh > 0 && ` That does not count ${many(fresh, 'partition')} without an offset, where the group will skip all records before the new one.`];
-    const moment = wanted.to === 'time' && h('p', '', `To ${time(wanted.at)}. ${zone()}. In UTC: ${new Date(wanted.at).toISOString()}.`);
+    const moment = wanted.to === 'time' && h('p', '', `To ${time(Number(wanted.at))}. ${zone()}. In UTC: ${new Date(wanted.at).toISOString()}.`);
     const topics = [...new Set(moves.map(m => m.topic))].map(name => ({
         name, partitions: moves.filter(m => m.topic === name).map(m => ({ partitionIndex: m.partition, committedOffset: m.to })),
     }));

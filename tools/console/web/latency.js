@@ -51,12 +51,14 @@ const tookIn = (s, stage) => s.stages.find(({ name }) => name === stage)?.took ?
 /** @param {Slow} s */
 const longestStage = s => s.stages.reduce((a, b) => b.took > a.took ? b : a, { name: '–', took: 0 }).name;
 
-/** The other node that it waited for longest.
+/** The other node that made it slow. Every replicated write has a last follower, which is not to blame for another stage.
  * @param {Slow} s */
 function waitedFor(s) {
+    const longest = longestStage(s), matters = (/** @type {string} */ stage) => stage === longest || tookIn(s, stage) >= SLOW_FOLLOWER_NS;
     const peer = s.stages.find(({ name }) => PEER_STAGES.includes(name));
-    if (peer && s.peer !== null && peer.took > tookIn(s, 'replicated')) return `${peer.name} ${s.peer}`;
-    return s.follower === null ? '–' : `follower ${s.follower}`;
+    if (longest === 'throttled') return 'its quota';
+    if (peer && s.peer !== null && peer.took > tookIn(s, 'replicated') && matters(peer.name)) return `${peer.name} ${s.peer}`;
+    return s.follower !== null && matters('replicated') ? `follower ${s.follower}` : '–';
 }
 
 /** @param {Slow} s */

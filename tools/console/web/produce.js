@@ -25,16 +25,21 @@ export async function produce(topic, done) {
         session.registry && h('details', '', h('summary', 'dim', 'Another schema for the value'),
             field('Subject', subject), field('Protobuf message', message)),
         warning];
+    /** The parts that the server could not encode. The consent is for just those. */
+    let unfit = '';
     dialog(`Write to ${topic}`, body, 'Write', async () => api('produce', {
         topic, key: key.value || null, value: tombstone.checked ? null : value.value, headers: pairs(headers.value),
-        partition: partition.value || undefined, plain: plain.checked, subject: subject.value.trim(), message: message.value.trim(),
+        partition: partition.value || undefined, accepted: plain.checked ? unfit : '', subject: subject.value.trim(), message: message.value.trim(),
     }).then(written => {
         done();
         if (written.warning) dialog('The record was written', h('p', 'warn', written.warning));
-        return written.offset === null ? 'Written.' : `Written to partition ${written.partition} at offset ${written.offset}.`;
+        return (written.offset === null ? 'Written.' : `Written to partition ${written.partition} at offset ${written.offset}.`)
+            + (written.plain ? ` The ${written.plain} ${written.plain.includes(' ') ? 'are' : 'is'} plain text.` : '');
     }, error => {
-        if (!(error instanceof Refusal && error.status === 409)) throw error;
-        fill(warning, notice('warn', 'Not encoded.', error.message), h('label', '', plain, ' Write plain text anyway'));
+        if (!(error instanceof Refusal && error.accept)) throw error;
+        [unfit, plain.checked] = [error.accept, false];
+        fill(warning, notice('warn', 'Not encoded.', error.message.split('\n').map(line => h('p', '', line))),
+            h('label', '', plain, ` Write the ${unfit} as plain text anyway`));
         throw new Error('The record was not written.');
     }));
 }

@@ -1,5 +1,5 @@
 // One record: as text, as folded JSON, or in hex.
-import { api, unlessRefused } from './api.js';
+import { Refusal, api, unlessRefused } from './api.js';
 import { address, badge, button, fill, h, visible } from './dom.js';
 import { bytes, decode, hex, text, time } from './format.js';
 import { dialog, openOnce } from './forms.js';
@@ -107,7 +107,9 @@ function whole(title, field, file) {
 /** undefined: there is none at this offset.
  * @param {string} topic @param {number} partition @param {number} offset @returns {Promise<Message | undefined>} */
 export async function fetchRecord(topic, partition, offset) {
-    const { records } = await api('records', { topic, parts: [{ partition, at: offset, until: offset + 1 }], limit: 1, bytes: WHOLE_BYTES });
+    const parts = [{ partition, at: offset, until: offset + 1 }];
+    const { records, next } = await api('records', { topic, parts, limit: 1, bytes: WHOLE_BYTES });
+    if (next[0] === offset && !records.length) throw new Refusal(`Partition ${partition} is unavailable.`, 502);
     return records.find(r => r.offset === offset);
 }
 

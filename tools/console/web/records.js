@@ -1,5 +1,5 @@
 // The records of a topic: browsing, searching, and the live tail.
-import { EARLIEST, LATEST, api, offsets } from './api.js';
+import { EARLIEST, LATEST, Refusal, api } from './api.js';
 import { Cursor } from './cursor.js';
 import { address, button, card, fill, h, messageOf, select } from './dom.js';
 import { exportDialog } from './export.js';
@@ -12,6 +12,22 @@ import { Table } from './table.js';
 const TAIL_MS = 700, TAIL_ROWS = 200, TAIL_SEARCHED = 50000;
 /** The start positions, as a link names them. */
 const FROM = ['newest', 'oldest', 'time', 'offset'];
+const NAMED_MAX = 8;
+
+const pause = () => new Promise(resolve => setTimeout(resolve, TAIL_MS));
+
+/** @param {number[]} partitions */
+const namesOf = partitions => partitions.slice(0, NAMED_MAX).join(', ')
+    + (partitions.length > NAMED_MAX ? ` and ${count(partitions.length - NAMED_MAX)} more` : '');
+
+/** Undefined only if the partition is known to have no record there.
+ * @param {string} topic @param {number} partition @param {number} offset */
+async function linkedRecord(topic, partition, offset) {
+    const { offsets, unavailable } = await api('offsets', { topic, time: LATEST });
+    if (unavailable.includes(partition)) throw new Error(`Partition ${partition} is unavailable.`);
+    if (offset >= (offsets[partition] ?? 0)) return undefined;
+    return fetchRecord(topic, partition, offset);
+}
 
 export class Browser {
     /** @param {string} topic @param {URLSearchParams} linked a search, or a record */
@@ -25,6 +41,10 @@ export class Browser {
         this.live = false;
         /** @type {Query | undefined} Of the rows that are shown. */
         this.applied = undefined;
+        /** @type {Cursor | undefined} It has read them. */
+        this.cursor = undefined;
+        /** What they leave out, apart from the records that the cursor could not judge. */
+        this.omitted = { unavailable: /** @type {number[]} */ ([]), skipped: 0, earlierTopic: false };
         this.from = select('Start position', ['Newest first', 'Oldest first', 'From a time', 'From an offset']);
         this.place = placeInput(this.from);
         this.partition = select('Partition', ['All partitions']);
@@ -99,10 +119,11 @@ export class Browser {
     async showLinked() {
         const [, partition, offset] = /^(\d{1,9})-(\d{1,16})$/.exec(this.linked.get('record') ?? '') ?? [];
         if (!offset) return;
-        const found = await fetchRecord(this.topic, Number(partition), Number(offset)).catch(messageOf);
+        const found = await linkedRecord(this.topic, Number(partition), Number(offset))
+            .catch(error => `The record cannot be read now. ${messageOf(error)}`);
         if (!this.node.isConnected) return;
         if (typeof found === 'object') recordDialog(this.topic, found);
-        else dialog(`Partition ${partition}, offset ${offset}`, h('p', 'bad', 'No record at this offset. ', found));
+        else dialog(`Partition ${partition}, offset ${offset}`, h('p', 'bad', found ?? 'No record at this offset.'));
     }
 
     /** @returns {Query} */
@@ -112,12 +133,19 @@ export class Browser {
 
     /** Where the controls say that reading begins, and where the partitions end now. */
     async range(committed = 0) {
-        const from = this.from.value, place = this.place.read(), only = this.partition.selectedIndex - 1;
+        const from = this.from.value, place = this.place.read();
         const [first, last] = await Promise.all([api('offsets', { topic: this.topic, time: from === 'From a time' ? place : EARLIEST }),
             api('offsets', { topic: this.topic, time: LATEST, committed })]);
         const begins = from === 'From an offset' ? first.offsets.map(at => Math.max(at ?? 0, place)) : first.offsets;
-        const unavailable = [...first.unavailable, ...last.unavailable].filter(partition => only < 0 || partition === only);
+        const unavailable = this.chosen([...first.unavailable, ...last.unavailable]);
         return { id: first.id, parts: this.stretches(begins, last.offsets), ends: last.offsets, unavailable };
+    }
+
+    /** Those of them that the list is about, each once.
+     * @param {number[]} partitions */
+    chosen(partitions) {
+        const only = this.partition.selectedIndex - 1;
+        return [...new Set(partitions)].filter(partition => only < 0 || partition === only);
     }
 
     /** By the controls as they are, which the list then follows too. */
@@ -132,7 +160,7 @@ export class Browser {
         this.live = this.from.disabled = !this.live;
         this.tail.ariaPressed = String(this.live);
         this.run++;
-        fill(this.status, 'Stopped');
+        this.report('Stopped');
         if (!this.live) return;
         this.from.selectedIndex = 0;
         this.from.dispatchEvent(new Event('input'));
@@ -147,20 +175,31 @@ export class Browser {
             until === null || (only >= 0 && only !== partition) ? [] : [{ partition, at: begins[partition] ?? until, until }]);
     }
 
-    async restart() {
+    /** `earlierTopic`: the rows that were shown are of a deleted topic with this name. */
+    async restart(earlierTopic = false) {
         const run = ++this.run, wanted = () => run === this.run && this.node.isConnected;
         const query = this.applied = this.query(), backwards = this.from.value === 'Newest first';
         this.remember();
         this.more.hidden = this.stale.hidden = true;
+        this.cursor = undefined;
+        this.omitted = { unavailable: [], skipped: 0, earlierTopic };
         this.list([], '');
-        fill(this.status, 'Reading…');
-        try {
-            const { parts, ends, unavailable } = await this.range(query.committed), cursor = new Cursor(query, parts, backwards);
-            await this.turn(cursor, [], wanted);
-            if (wanted() && unavailable.length) this.status.append(h('span', 'warn', ' · some partitions are unavailable'));
-            if (this.live) this.follow(cursor, ends, wanted);
-        } catch (error) {
-            if (wanted()) this.complain(error);
+        this.report('Reading…');
+        while (wanted()) {
+            try {
+                const { id, parts, ends, unavailable } = await this.range(query.committed);
+                if (!wanted()) return;
+                const cursor = this.cursor = new Cursor(query, parts, backwards, id);
+                this.omitted.unavailable = unavailable;
+                await this.turn(cursor, [], wanted);
+                if (this.live) this.follow(cursor, ends, wanted);
+                return;
+            } catch (error) {
+                if (wanted()) this.complain(error);
+                // Live outlasts an outage, but a rejected filter stays rejected.
+                if (!this.live || (error instanceof Refusal && error.status === 400)) return;
+            }
+            await pause();
         }
     }
 
@@ -170,43 +209,62 @@ export class Browser {
         this.table.set(rows);
     }
 
+    /** Every status is set here, so that none lacks what the rows leave out.
+     * @param {Child[]} state */
+    report(...state) {
+        const { unavailable, skipped, earlierTopic } = this.omitted, unread = this.cursor?.unread ?? 0;
+        const warnings = [
+            earlierTopic && 'the topic was deleted and created anew',
+            unavailable.length > 0 && `some partitions are unavailable: ${namesOf(unavailable)}`,
+            unread > 0 && `the fields of ${count(unread)} could not be read`,
+            skipped > 0 && `${count(skipped)} skipped to keep up`,
+        ];
+        fill(this.status, state, warnings.map(text => text && h('span', 'warn', ` · ${text}`)));
+    }
+
     /** @param {unknown} error */
     complain(error) {
-        fill(this.status, h('span', 'bad', messageOf(error)));
+        this.report(h('span', 'bad', messageOf(error)));
     }
 
     /** @param {Cursor} cursor @param {Message[]} before @param {() => boolean} wanted */
     async turn(cursor, before, wanted) {
-        const searched = () => cursor.searching && [` · ${count(cursor.scanned)} searched (${bytes(cursor.bytes)})`,
-            cursor.unread > 0 && h('span', 'warn', ` · the fields of ${count(cursor.unread)} could not be read`)];
+        const searched = () => cursor.searching && ` · ${count(cursor.scanned)} searched (${bytes(cursor.bytes)})`;
         this.more.hidden = true;
         const rows = before.concat(await cursor.page(() => {
-            if (wanted()) fill(this.status, 'Reading…', searched());
+            if (wanted()) this.report('Reading…', searched());
             return wanted();
         }));
         if (!wanted()) return;
-        this.list(rows);
-        fill(this.status, many(rows.length, 'record'), searched(), !cursor.done && ' so far');
+        this.list(rows, this.omitted.unavailable.length || cursor.unread ? 'No records among those that could be read.' : 'No records.');
+        this.report(many(rows.length, 'record'), searched(), !cursor.done && ' so far');
         this.more.hidden = cursor.done || this.live;
-        this.more.onclick = () => this.turn(cursor, rows, wanted).catch(error => this.complain(error));
+        this.more.onclick = () => this.turn(cursor, rows, wanted).catch(error => wanted() && this.complain(error));
     }
 
     /** Goes on where it was after a failure. Of more than anybody can read it takes the newest, and says so.
+     * It starts again for a new topic, and for the return of a partition that it has never read.
      * @param {Cursor} cursor @param {Count[]} seen @param {() => boolean} wanted */
     async follow(cursor, seen, wanted) {
-        for (let skipped = 0; wanted(); await new Promise(resolve => setTimeout(resolve, TAIL_MS))) {
+        for (const unlisted = this.omitted.unavailable; wanted(); await pause()) {
             if (document.hidden) continue;
             try {
-                const ends = await offsets(this.topic, LATEST, cursor.query.committed);
-                const grown = this.stretches(ends.map((_, i) => i < seen.length ? seen[i] : 0), ends).filter(p => p.at < p.until);
+                const { id, offsets: ends, unavailable } = await api('offsets', { ...cursor.query, time: LATEST });
+                if (!wanted()) return;
+                if (id !== cursor.id || unlisted.some(partition => seen[partition] == null && ends[partition] != null)) {
+                    this.restart(id !== cursor.id);
+                    return;
+                }
+                this.omitted.unavailable = this.chosen([...unlisted, ...unavailable]);
+                const grown = this.stretches(ends.map((_, i) => seen[i] ?? 0), ends).filter(p => p.at < p.until);
                 const most = Math.ceil((cursor.searching ? TAIL_SEARCHED : TAIL_ROWS) / grown.length);
                 const found = await cursor.read(grown.map(p => ({ ...p, at: Math.max(p.at, p.until - most) })), wanted);
                 if (!wanted()) return;
-                skipped += sum(grown.map(p => Math.max(0, p.until - most - p.at)));
+                this.omitted.skipped += sum(grown.map(p => Math.max(0, p.until - most - p.at)));
                 seen = ends.map((end, i) => end ?? seen[i]);
                 found.reverse().sort((a, b) => Number(b.time) - Number(a.time));
                 if (found.length) this.table.set(found.concat(this.table.rows).slice(0, TAIL_ROWS));
-                fill(this.status, 'Following', skipped > 0 && ` · ${count(skipped)} skipped to keep up`);
+                this.report('Following');
             } catch (error) {
                 if (wanted()) this.complain(error);
             }

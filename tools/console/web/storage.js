@@ -5,15 +5,42 @@ import { byteRate, bytes, count, least, millis, nanos, short, sum } from './form
 import { Plot, bar, reach, reachChoice, youngHistory } from './plot.js';
 import { Table, figure, words } from './table.js';
 
-/** ms until a directory's volume is full, if it takes its share of what the cluster grew by in the time shown. null: it does not grow,
- * or was watched for less than five minutes.
+const WATCHED_MIN_S = 300, RECENT_S = 120;
+/** Below this factor, a higher recent rate is taken for the jitter of the samples. */
+const FASTER = 1.5;
+
+/** Bytes per second that the logs of the cluster grow by. That is the mean of the time shown, unless writes have just become faster.
+ * Deletions always count by their mean, since retention frees much at once. null: it was not watched for long enough.
+ * @param {Past} past */
+function growth({ grown, step }) {
+    const seen = grown.flatMap((size, i) => size === null ? [] : { size, at: i * step }), now = (grown.length - 1) * step;
+    if (!seen.length || now - seen[0].at < WATCHED_MIN_S) return null;
+    const rate = (/** @type {typeof seen} */ samples, /** @type {number} */ sign) =>
+        sum(samples.slice(1).map((s, i) => Math.max(0, sign * (s.size - samples[i].size)))) / (now - samples[0].at);
+    const older = seen.filter(s => s.at <= now - RECENT_S).length;
+    const mean = rate(seen, 1), recent = rate(seen.slice(older - 1), 1);
+    return (recent > FASTER * mean ? recent : mean) - rate(seen, -1);
+}
+
+/** Bytes of all logs on a directory's volume. Kafka's protocol names no volumes, so the directories of a host count as one
+ * if their capacity and free space agree, and their logs fit into the rest.
+ * @param {Cluster} c @param {Dir} dir */
+function logsOnVolume(c, dir) {
+    const { total, usable } = dir, own = dir.size ?? 0, host = c.brokers.find(b => b.dirs.includes(dir))?.host;
+    if (total === null || usable === null) return own;
+    const alike = c.brokers.filter(b => b.host === host).flatMap(b => b.dirs)
+        .filter(d => d.total === total && d.usable !== null && Math.abs(d.usable - usable) <= total / 1000);
+    const all = sum(alike.map(d => d.size));
+    return all <= total - usable ? all : own;
+}
+
+/** ms until a directory's volume is full, if the logs there take their share of the cluster's growth. null: they do not grow,
+ * or that is not known.
  * @param {Cluster} c @param {Dir} dir @returns {Count} */
-export function untilFull({ past, size }, dir) {
-    const first = past.grown.findIndex(n => n !== null), seen = past.grown.flatMap(n => n ?? []);
-    const watched = (past.grown.length - 1 - first) * past.step * 1000;
-    if (first < 0 || watched < 300000 || !least(size) || dir.usable === null || dir.size === null) return null;
-    const grown = (seen[seen.length - 1] - seen[0]) * dir.size / least(size);
-    return grown > 0 ? dir.usable / grown * watched : null;
+export function untilFull(c, dir) {
+    if (!least(c.size) || dir.usable === null || dir.size === null) return null;
+    const rate = (growth(c.past) ?? 0) * logsOnVolume(c, dir) / least(c.size);
+    return rate > 0 ? 1000 * dir.usable / rate : null;
 }
 
 /** The brokers that have replicas or are registered, and do not report their directories.
@@ -41,22 +68,26 @@ function engine({ metrics, reactors, node }) {
     });
 }
 
-/** @param {Dir} dir */
-function usage({ error, size, total, usable }) {
+/** A broker reports only the capacity and what it may still use. The rest includes what the file system reserves, which df calls unused. */
+const PIECES = [{ title: 'Logs', colour: 0 }, { title: 'Logs of other directories', colour: 1 }, { title: 'Other files, or reserved', colour: 6 }];
+
+/** @param {Dir & {onVolume: number}} dir */
+function usage({ error, size, total, usable, onVolume }) {
     if (error) return badge('bad', 'offline');
-    return size !== null && total !== null && usable !== null && bar([{ title: 'Logs', value: size, colour: 0 },
-        { title: 'Other files', value: Math.max(0, total - usable - size), colour: 6 }], total);
+    if (size === null || total === null || usable === null) return null;
+    const values = [size, onVolume - size, Math.max(0, total - usable - onVolume)];
+    return bar(PIECES.map((piece, i) => ({ ...piece, title: `${piece.title}: ${bytes(values[i])}`, value: values[i] })), total);
 }
 
 /** @returns {Page} */
 export function storagePage() {
-    /** @type {Table<Dir & {broker: number, full: Count}>} */
+    /** @type {Table<Dir & {broker: number, full: Count, onVolume: number}>} */
     const dirs = new Table([
         words('Broker', d => `${d.broker}`), words('Directory', d => d.path), { title: 'Volume', show: usage, style: 'wide' },
         figure('Log size', d => d.size, bytes), figure('Free', d => d.usable, bytes), figure('Capacity', d => d.total, bytes),
         figure('Full in', d => d.full, millis),
     ], { empty: 'Log directories require the Describe permission on the cluster.' });
-    const legend = h('div', 'row end', h('span', 'legend c0', 'Logs'), h('span', 'legend c6', 'Other files'));
+    const legend = h('div', 'row end', PIECES.map(({ title, colour }) => h('span', `legend c${colour}`, title)));
     const size = new Plot('On disk, all replicas', { size: 'size' }, bytes), figures = h('div', 'tiles'), state = h('div', 'stack');
     const plots = !session.inside ? [] : [
         new Plot('Synced write (fsync) latency', { commit50: 'median', commit99: 'p99' }, nanos),
@@ -71,7 +102,7 @@ export function storagePage() {
         async refresh() {
             const [c, own] = await Promise.all([api('cluster', reach), session.inside ? api('broker', reach).catch(unlessRefused) : null]);
             fill(state, unreported(c).map(m => notice('warn', `Broker ${m.node} is not included.`, m.error)));
-            dirs.set(c.brokers.flatMap(b => b.dirs.map(dir => ({ ...dir, broker: b.id, full: untilFull(c, dir) }))));
+            dirs.set(c.brokers.flatMap(b => b.dirs.map(dir => ({ ...dir, broker: b.id, full: untilFull(c, dir), onVolume: logsOnVolume(c, dir) }))));
             size.set(c.past, youngHistory());
             plots.forEach(plot => plot.setOfBroker(own));
             figures.hidden = !own;

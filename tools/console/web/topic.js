@@ -1,7 +1,7 @@
 // One topic, and what can be done to it.
-import { CONFIRMED, api, call } from './api.js';
+import { CONFIRMED, EARLIEST, LATEST, api, call, offsets, unlessRefused } from './api.js';
 import { address, badge, card, fill, h, link, messageOf, tab, tiles } from './dom.js';
-import { bytes, capital, count, least, many, millis, short } from './format.js';
+import { bytes, capital, count, least, many, millis, short, total } from './format.js';
 import { action, destroy, dialog, field } from './forms.js';
 import { groupTable, groupsMissing, showGroups } from './groups.js';
 import { replicaBadges } from './partitions.js';
@@ -78,6 +78,19 @@ const loss = t => `${capital(many(t.records, 'record'))} (${bytes(t.size)}${leas
  * @param {Topic} t */
 const shown = t => ({ ...CONFIRMED, topicId: t.id });
 
+/** What the topic holds after Empty, which spares the records that came after its preview.
+ * @param {string} name */
+async function emptiedOf(name) {
+    const [begins, ends] = await Promise.all([EARLIEST, LATEST].map(time => offsets(name, time).catch(unlessRefused)));
+    const left = ends && total(ends.map((end, i) => {
+        const begin = begins?.[i] ?? null;
+        return end === null || begin === null ? null : Math.max(0, end - begin);
+    }));
+    if (left === 0) return 'Its records were deleted.';
+    return `The records that the dialog counted were deleted. ${left === null ? 'It is not known whether newer ones remain'
+        : `${capital(many(left, 'newer record'))} remain${least(left) === 1 ? 's' : ''}`}.`;
+}
+
 /** Up to the ends that the preview has counted.
  * @param {Answers['topic']} now @param {() => void} done */
 async function empty({ topic, parts }, done) {
@@ -101,7 +114,7 @@ async function empty({ topic, parts }, done) {
         } finally {
             done();
         }
-        return 'Its records were deleted.';
+        return emptiedOf(topic.name);
     });
 }
 

@@ -23,7 +23,7 @@ interface Topic {
 }
 /** `offset` is null for a partition that is assigned and has none yet. */
 interface Offset { topic: string; topicId: string; partition: number; offset: Count; begin: Count; end: Count; lag: Count; beyondEnd: boolean; }
-interface Move { topic: string; partition: number; offset: Count; to: number; }
+interface Move { topic: string; partition: number; offset: Count; to: number; begin: number; end: number; }
 interface Group {
     id: string; state: string; type: string; node: number; topics: Count; lag: Sum; beyondEnd: boolean;
     /** Partitions of its topics that have records, and in which it has no offset. */
@@ -71,7 +71,7 @@ interface ApiLatency { name: string; requests: number; mean: Count; p99: Count; 
 /** `user` is null until it has authenticated. */
 interface Connection {
     node: number; id: string; software: string; user: string | null; address: string; listener: string; produces: number; fetches: number;
-    lookups: number; others: number; quiet: number; open: boolean; throttled: boolean; internal: boolean;
+    lookups: number; others: number; quiet: number; open: boolean; throttled: boolean; internal: boolean; refused: boolean;
 }
 interface Traffic { client: string | null; user: string | null; topic: string | null; bytesIn: number; bytesOut: number; requests: number; }
 /** A broker that did not report. */
@@ -98,10 +98,10 @@ interface Answers {
     group: { group: Group; offsets: Offset[]; past?: Past };
     offsets: { id: string; offsets: Count[]; unavailable: number[] };
     export: { id: string; lines: string; saved: number; aborted: number; unread: number; next: number[] };
-    records: { records: Message[]; scanned: number; bytes: number; unread: number; next: number[] };
+    records: { id: string; records: Message[]; scanned: number; bytes: number; unread: number; next: number[] };
     mirrors: { mirrors: Mirror[]; error?: string };
     reset: { moves: Move[] };
-    produce: { partition: Count; offset: Count; warning?: string };
+    produce: { partition: Count; offset: Count; warning?: string; plain?: string };
     subjects: { subjects: string[] };
     subject: { versions: number[]; compatibility: string | null };
     schema: Schema;
