@@ -101,7 +101,8 @@ def cut_over(m):
     request = '{"groupId":"' + odd + '","topics":[{"name":"inside","partitionIndexes":[0]}]}'
     got = m.rows("api", "OffsetFetch", request, "-g", odd, "-v", 7)[0]["topics"][0]["partitions"][0]
     same((160, -1, "by hand"), (got["committedOffset"], got["committedLeaderEpoch"], got["metadata"]), "a copied offset")
-    same([140], offsets(m.target, "inside", 1, wire.EARLIEST), "the log start after the promotion")
+    same([130], offsets(m.target, "inside", 1, wire.EARLIEST), "the log start after the promotion")
+    m.sluice("topic", "trim", "inside", "--before", 140, "-y")
     m.compare(TOPICS)
     same(offsets(m.source, "txn")[0], send(m.target, "txn", [b"new"]), "the first offset after the promotion")
     m.promote()
