@@ -171,7 +171,7 @@ class Scene:
         def commit(status, group, offset, **more):
             topics = [{"name": "kept", "partitions": [{"partitionIndex": 0, "committedOffset": offset}]}]
             request = {"groupId": group, "topics": topics, **more}
-            return self.console.ask("call", status=status, api="OffsetCommit", node=node, request=request)
+            return self.console.ask("call", status=status, api="OffsetCommit", node=node, request=request, confirmed=True)
 
         commit(403, "busy", 9, memberId=member["memberId"], generationIdOrMemberEpoch=member["generationId"])
         check("refused" in commit(200, "busy", 9), "a commit for a group with members")
