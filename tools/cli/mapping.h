@@ -1,4 +1,4 @@
-// These functions map a file for reading. The kernel answers an access with SIGBUS if the page cannot be read, or if a running broker
+// These functions map a file for reading. An access raises SIGBUS if the page cannot be read, or if a running broker
 // has truncated the file meanwhile. By default the program then names the file and the position, and exits with 2. One thread.
 #ifndef SLUICE_TOOLS_CLI_MAPPING_H
 #define SLUICE_TOOLS_CLI_MAPPING_H

@@ -65,7 +65,7 @@ def offered(broker):
 
 
 def offers(c, broker):
-    """librdkafka logs a line for an offer, so there is none without a subscription. The APIs are answered all the same."""
+    """librdkafka logs a line for an offer, so there is none without a subscription. The APIs are served all the same."""
     same([], offered(broker), "APIs that are offered without a subscription")
     subscribe(c, "brief", metrics="*")
     wait_until(lambda: offered(broker) == [71, 72], 60, "the offer")
