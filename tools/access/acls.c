@@ -120,19 +120,25 @@ static bool has_attribute(const char *p, const char *end)
     return p > begin && p < end && *p == '=';
 }
 
-// In a certificate's name an attribute follows each comma, and a backslash escapes other commas and all semicolons (RFC 2253).
-// It has no blank after a comma, so CN=a, CN=b is nobody's name.
+// In a certificate's name an attribute follows each comma at once, and a backslash escapes other commas and all semicolons (RFC 2253).
+// So CN=a, CN=b is nobody's name.
 static bool is_list_of_principals(struct acl_text principal)
 {
     const char *end = principal.p + principal.n, *colon = memchr(principal.p, ':', (size_t)principal.n);
     const char *name = colon ? colon + 1 : principal.p;
     bool certificate = has_attribute(name, end);
     for (const char *p = name; p < end; p++) {
-        bool type_follows = end - p > (ptrdiff_t)strlen(USER) && !strncasecmp(p + 1, USER, strlen(USER));
-        if (certificate && *p == '\\' && p + 1 < end)
+        const char *next = p + 1;
+        if (certificate && *p == '\\' && next < end) {
             p++;
-        else if (*p == ';' || (*p == ',' && !(certificate && has_attribute(p + 1, end))) ||
-                 (*p == ' ' && type_follows))
+            continue;
+        }
+        if ((*p == ' ' || *p == ';') && end - p > (ptrdiff_t)strlen(USER) &&
+            !strncasecmp(next, USER, strlen(USER)))
+            return true;
+        if (*p == ',' && !(certificate && has_attribute(next, end)))
+            return true;
+        if (*p == ';' && (!certificate || has_attribute(next + (next < end && *next == ' '), end)))
             return true;
     }
     return false;

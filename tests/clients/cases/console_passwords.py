@@ -123,7 +123,8 @@ def tokens(ctx):
         with broker_with(ctx, name, config, more) as (b, c):
             token, code, remote = token_of(b), link_code(ctx, b), from_afar(c)
             if refused:
-                said = [remote.ask("login", status=403, token=given) for given in (token, code, "wrong")] + [remote.ask("topics", token, 403)]
+                said = [remote.ask("login", status=403, token=given) for given in (token, code, "wrong")]
+                said.append(remote.ask("topics", token, 403))
                 check(all(KEY in r["error"] for r in said), f"{name}: the refusals do not name the cure: {said}")
                 remote.ask("topics", "the token of a proxy", 401)
             served = c if refused else remote
@@ -139,7 +140,8 @@ def token_page(ctx):
         far = f"window.asked = []; window.fetch = async url => (asked.push(url), Response.json({json.dumps(from_afar(c).ask('session'))}))"
         browser.run(f"{far}; location.hash = '#/enter?code={link_code(ctx, b)}'")
         browser.sees("As the operator", "Not signed in.", KEY)
-        same([False, False], browser.run("[Boolean(document.querySelector('main input')), asked.includes('api/login')]"), "a field, a request")
+        check(not browser.run("Boolean(document.querySelector('main input'))"), "the page asks for the token")
+        check(not browser.run("asked.includes('api/login')"), "the page sends the code")
 
 
 def run(ctx):

@@ -1,5 +1,6 @@
 """`sluice mirror` from Sluice to Sluice: the copy, the cut-over, sources that lose records, and rights."""
 
+import json
 import re
 import shutil
 import signal
@@ -358,6 +359,11 @@ def acls(m):
     subprocess.run(["/bin/sh", "-ec", script], env=env, cwd=m.source.dir, check=True, capture_output=True, timeout=mirror.LIMIT)
     made = {(r["permission"], r["host"], r["operation"], r["name"]) for r in m.rows("acl", "list", odd, at=m.target)}
     same({("DENY", "*", "DELETE", "*"), ("ALLOW", "127.0.0.7", "WRITE", "orders")}, made, "ACLs on the target")
+    listed = {"resourceType": 2, "resourceName": "orders", "resourcePatternType": 3, "principal": "User:Doe, John", "host": "*"}
+    m.sluice("api", "CreateAcls", json.dumps({"creations": [listed | {"operation": 3, "permissionType": 2}]}), at=m.source)
+    script = m.sluice("mirror", "plan", m.file, "--acls", status=1)[0]
+    check("acl allow" not in script, f"grants are listed beside a denial that `sluice acl deny` would refuse: {script}")
+    m.sluice("acl", "remove", listed["principal"], "--yes", at=m.source)
 
 
 def rights(ctx):

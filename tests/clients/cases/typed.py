@@ -15,7 +15,8 @@ from lib.wait import wait_until
 
 CONFIG = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS;User:alice"}
 LISTS = ["User:alice, User:bob", "User:alice,User:bob", "alice,bob", "User:alice;User:bob", "User:alice User:bob", "alice,",
-         "User:CN=a,O=x,User:CN=b,O=x", "CN=a,O=x;CN=b,O=x", "CN=a, CN=b", "CN=a,bob"]  # fmt: skip
+         "User:CN=a,O=x,User:CN=b,O=x", "CN=a,O=x;CN=b,O=x", "CN=a; CN=b", "CN=a;User:b", "CN=a, CN=b",
+         "CN=a,bob"]  # fmt: skip
 NAMES = ["CN=shop,OU=apps,O=Acme", "CN=Doe\\, John,O=a\\;b", "1.2.840.113549.1.9.1=#160161,CN=a b", "John Doe", "kafka/host@EXAMPLE.COM"]
 
 

@@ -39,7 +39,7 @@ def shown(c, zk, root=""):
 
 
 def one_then_two(ctx):
-    """One broker with data serves before ZooKeeper is there. A second joins it, takes a partition by an old tool's order, and outlives it."""
+    """A broker with data serves without ZooKeeper. A second joins it, takes a partition by an old tool's order, and outlives it."""
     with Server(ctx) as zk:
         c = brokers(ctx, f"{zk.address}/a/kafka", 1, ALONE)
         first = c.node(1)

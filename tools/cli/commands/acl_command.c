@@ -381,7 +381,7 @@ static bool check_one(struct cli *c, const struct acl_set *set, const struct acl
 static const char *read_policy(struct cli *c, struct client_acl_policy *out)
 {
     if (client_read_acl_policy(c->client, out, &c->arena))
-        return "no broker has told its settings";
+        return "no broker has reported its settings";
     if (out->error)
         return "reading the brokers' settings needs DescribeConfigs on the cluster";
     return out->hidden ? "the brokers hide their settings" : NULL;
