@@ -105,7 +105,7 @@ class Scene:
             same(moves, [(r["before"], r["after"]) for r in self.cli.rows("group", "reset", "early", "--to", to, "-n")], f"--to {to}")
             same(moves, [(m["offset"], m["to"]) for m in self.console.ask("reset", group="early", **request)["moves"]], f"{request}")
         one = self.console.ask("reset", group="early", topic="t", partition=2, to="offset", at=7)["moves"]
-        same([{"topic": "t", "partition": 2, "offset": None, "to": 7}], one, "one partition")
+        same([{"topic": "t", "partition": 2, "offset": None, "to": 7, "begin": 0, "end": 30}], one, "one partition")
         for status, wrong in ((400, {"at": 41}), (400, {"partition": 0}), (400, {"to": "later"}), (404, {"topic": "t", "partition": 4}),
                               (404, {"topic": "none"}), (404, {"group": "none"})):  # fmt: skip
             self.console.ask("reset", status=status, **{"group": "early", "to": "offset", "at": 1, **wrong})
