@@ -47,7 +47,8 @@ def restore(ctx):
     earlier = [shutil.copytree(d, ctx.tmp / f"earlier-{n.id}" / d.name) for n, d in dirs.items()]
     for note in (d / "sluice.removed" for d in earlier):
         note.write_text(note.read_text().partition("replicas=")[0])
-    for topic, words, want in (("noted", [dirs[leader]], (3, 2)), ("chosen", [dirs[leader], "-r", 1], (1, 1)), ("counted", earlier, (3, 1))):
+    ways = ("noted", [dirs[leader]], (3, 2)), ("chosen", [dirs[leader], "-r", 1], (1, 1)), ("counted", earlier, (3, 1))
+    for topic, words, want in ways:
         cli.run("topic", "restore", topic, *words, "--yes")
         same(want, safety(c, cli, topic), f"the topic `{topic}`")
     c.stop()
