@@ -365,18 +365,22 @@ class Clustered(Claims):
 
     def throttled(self):
         """The followers are healthy, and a quota delays the second of two pipelined writes."""
-        quota = {"Entity": [{"EntityType": "client-id", "EntityName": "greedy"}], "Ops": [{"Key": "producer_byte_rate", "Value": 10000}]}
+        quota = {"Entity": [{"EntityType": "client-id", "EntityName": "greedy"}], "Ops": [{"Key": "producer_byte_rate", "Value": 2500}]}
         same(0, self.broker.call("AlterClientQuotas", 1, {"Entries": [quota]})["Entries"][0]["ErrorCode"], "error of AlterClientQuotas")
         self.c.write("limited", b"first")
 
         def delayed():
-            for sent in [c.send(wire.PRODUCE, 7, c.produce_body("limited", 0, batch.encode([bytes(n)]))) for n in (25000, 1)]:
-                c.receive(sent)
+            leader = self.c.node(self.c.partitions("limited")[0].leader)
+            with wire.Connection(leader.host, leader.port, 60, "greedy") as c:
+                # In one piece, since a throttled connection is not read, and a request's time begins when it is.
+                bodies = [c.produce_body("limited", 0, batch.encode([bytes(n)])) for n in (6000, 1)]
+                c.sock.sendall(b"".join(c.frame(wire.PRODUCE, 7, body) for body in bodies))
+                for _ in bodies:
+                    c.receive()
             rows = self.console.ask("slow")["slow"]
             return any(s["follower"] is not None and max(s["stages"], key=lambda x: x["took"])["name"] == "throttled" for s in rows)
 
-        with wire.Connection(self.broker.host, self.broker.port, 60, "greedy") as c:
-            self.b.wait(delayed, "a throttled write")
+        self.b.wait(delayed, "a throttled write")
         self.open("latency")
         self.b.enter("Filter", "greedy")
         blamed = {who for stage, who in zip(self.b.column(6), self.b.column(7), strict=True) if stage == "throttled"}
@@ -394,7 +398,7 @@ class Clustered(Claims):
     def more(self):
         self.open("topic", name="halves")
         self.b.click("More")
-        check("some partitions are unavailable: 1" in self.status("60 records"), self.b.run(STATUS))
+        check("partition 1 is unavailable" in self.status("60 records"), self.b.run(STATUS))
         self.look("claims-more")
 
     def linked(self):

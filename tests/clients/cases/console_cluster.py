@@ -32,7 +32,7 @@ def reassignment(c, t):
 def without_leader(t):
     """Neither an export, nor Empty, nor a reset is done by halves."""
     b = t.b
-    b.sees("some partitions are unavailable")
+    b.wait(lambda: re.search(r"· partitions? [\d, ]+ (is|are) unavailable", b.text()), "a warning of unavailable partitions")
     b.click("Export")
     b.sees("Not exported. Partition")
     t.submit("Close")

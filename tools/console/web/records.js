@@ -17,8 +17,11 @@ const NAMED_MAX = 8;
 const pause = () => new Promise(resolve => setTimeout(resolve, TAIL_MS));
 
 /** @param {number[]} partitions */
-const namesOf = partitions => partitions.slice(0, NAMED_MAX).join(', ')
-    + (partitions.length > NAMED_MAX ? ` and ${count(partitions.length - NAMED_MAX)} more` : '');
+function unavailableText(partitions) {
+    const more = partitions.length > NAMED_MAX ? ` and ${count(partitions.length - NAMED_MAX)} more` : '';
+    return partitions.length === 1 ? `partition ${partitions[0]} is unavailable`
+        : `partitions ${partitions.slice(0, NAMED_MAX).join(', ')}${more} are unavailable`;
+}
 
 /** Undefined only if the partition is known to have no record there.
  * @param {string} topic @param {number} partition @param {number} offset */
@@ -215,7 +218,7 @@ export class Browser {
         const { unavailable, skipped, earlierTopic } = this.omitted, unread = this.cursor?.unread ?? 0;
         const warnings = [
             earlierTopic && 'the topic was deleted and created anew',
-            unavailable.length > 0 && `some partitions are unavailable: ${namesOf(unavailable)}`,
+            unavailable.length > 0 && unavailableText(unavailable),
             unread > 0 && `the fields of ${count(unread)} could not be read`,
             skipped > 0 && `${count(skipped)} skipped to keep up`,
         ];
