@@ -64,6 +64,12 @@
     X(CONFIRM_EARLY, "S2: direct bytes are confirmed before they are synced")                                \
     X(TORN_SEGMENT_KEPT, "S2: a log continues in a segment that is torn below the log start")                \
     X(FENCE_LATE, "S3: files are deleted before the fence is durable")                                       \
+    X(DELETION_NOT_FINISHED, "S3: a start leaves the logs of a topic whose deletion a crash cut short")      \
+    X(OLD_DELETION_REPEATED, "S3: a start deletes a directory for a deletion that had ended")                \
+    X(KEPT_NOTED_LATE, "S3: a deleted topic's fence is durable before the note that keeps its files")        \
+    X(SOLE_WATERMARK_KEPT, "S6: a deleted topic's only replica notes the high watermark of its start")       \
+    X(JOURNAL_KEEPS_REMOVED, "S4: the records of removed segments stay in a quiet journal")                  \
+    X(JOURNAL_ERASES_EARLY, "S4: a journal file is erased before its checkpoint")                            \
     X(UNREAD_STARTS_IGNORED, "S3: a start goes on without log start offsets that it could not read")         \
     X(CRC_NOT_CHECKED, "S2: replay takes a group of this life without looking at its CRCs")                  \
     X(OUT_OF_SEQUENCE, "S7: a group that is written counts as durable before those in front of it")          \
@@ -84,6 +90,8 @@
     X(TXNINDEX_DROPS_SYNCED, "S10: a start drops appended aborts that the journal no longer has")            \
     X(CLEAN_TOO_EARLY, "S11: .kafka_cleanshutdown is written while the journals are still in force")         \
     X(BULK_NOT_SYNCED, "S11: a clean stop of many logs does not sync the files that it wrote")               \
+    X(BULK_NOT_PROBED, "S8: a bulk fails for another program's old write error")                             \
+    X(PROBE_BESIDE_UNSYNCED, "S8: a failed syncfs is passed over although segments had unsynced bytes")      \
     X(CACHING_NOT_SUBMITTED, "S12: groups wait for seconds before they are submitted")                       \
     X(DEFER_LATE, "S12: deferred records stay in memory for far longer than flush.ms")                       \
     X(DEFER_OVERTAKEN, "S12: a batch is journalled in front of deferred ones")                               \
@@ -99,6 +107,8 @@
     X(RING_REMOVED_EARLY, "S20: a ring's file is removed before its batches are durable")                    \
     X(RING_NO_HEAD, "S5: the ring lacks the head of a block that its replay rewrites")                       \
     X(RING_NOT_SYNCED, "S5: a start replays the ring without syncing it")                                    \
+    X(RING_SYNC_BELIEVED, "S5: a start takes the ring for durable although its write-back had failed")       \
+    X(RING_ALL_REWRITTEN, "S5: a start overwrites blocks of the ring that the disk has already")             \
     X(RING_NOT_REPLAYED, "S20: a start does not read the ring")                                              \
     X(RING_UNREADABLE_SKIPPED, "S20: a start gives up the ring although the whole disk cannot be read")      \
     X(RING_TORN_KEPT, "S20: a torn direct batch ends the log although the ring has it")                      \
@@ -353,6 +363,8 @@
     X(LOST_DIR_ELIGIBLE, "controller: a replica that reports its directory as LOST stays eligible")          \
     X(STALE_HEARTBEAT_UNFENCES, "controller: a heartbeat that has waited long unfences its broker")          \
     X(SILENT_SOLE_HEIR, "controller: a broker that may be dead becomes the only replica that may lead")      \
+    X(LAST_LEADER_NOT_AWAITED, "controller: an eligible replica leads while the last leader restarts")       \
+    X(CLEAN_STOP_AWAITS_SESSION, "node: after a clean stop and a reboot it waits out its old session")       \
     X(UNCLEAN_TAKES_ANY, "controller: an unclean election does not compare the replicas' logs")              \
     X(LATER_EPOCH_WINS, "controller: of two logs that have diverged, the one with the later epoch leads")    \
     X(UNCLEAN_TAKES_EMPTY, "controller: an unclean election takes an empty replica that is back first")      \
@@ -371,6 +383,7 @@
     X(RESEND_NOT_COMPARED, "producers: an old batch counts as a duplicate by its sequence alone")            \
     X(RESEND_ASSUMED, "producers: a batch whose original is gone counts as a duplicate")                     \
     X(RESEND_NOT_SEARCHED, "producers: a resent batch that a snapshot left out counts as out of sequence")   \
+    X(STAMPS_EVICT_EARLY, "producers: old timestamps evict entries that the memory could hold")              \
     X(CONVERT_IGNORED, "compression.type: batches are stored as they were sent")                             \
     X(COMMITS_SERIAL, "I5: each offset commit of a connection waits for the previous one's write")           \
     X(COMMITS_UNBOUNDED, "waiting offset commits take all request memory")                                   \
@@ -453,6 +466,7 @@
     X(TXN_HELD_OUTLIVES, "a held request is served after its client has gone")                               \
     X(TXN_BATCHES_OVERTAKE, "batches that waited for their coordinator reach the log in another order")      \
     X(TXN_REFUSAL_FORGOTTEN, "a log takes the batch behind one that its coordinator has refused")            \
+    X(TXN_REPEATS_ENDED, "a batch counts as the duplicate of one whose transaction has ended")               \
     X(COORD_EPOCH_KEPT, "markers have the same coordinator epoch in every life")                             \
     X(APPEND_AT_ANY_END, "M1: a conditional append is taken although the log ends below the expected end")   \
     X(APPEND_AT_FIRST_ONLY, "M1: only the first entry of a partition's conditional append is checked")       \
@@ -544,6 +558,12 @@
     X(TIER_COPY_DELETES, "T23: a broker deletes objects while the store has another history")                \
     X(TIER_HOLD_FORGOTTEN, "T23: a restart forgets the other history of a deleted partition")                \
     X(TIER_DELETED_UNCHECKED, "T23: a deleted topic is swept without a look for another history")            \
+    X(TIER_RUNS_UNWATCHED, "T24: a new run deletes objects while another run of its directory lives")        \
+    X(TIER_TWIN_FORGOTTEN, "T24: a restart forgets that another run was alive")                              \
+    X(TIER_WATCH_RESTARTS, "T24: each run begins its watch from nothing")                                    \
+    X(TIER_CHANGE_IS_LIFE, "T24: a dead run's late write counts as a sign of life")                          \
+    X(TIER_NO_GAP, "T11: a log that continues from the store gives lost offsets out again")                  \
+    X(TIER_GAP_FORGOTTEN, "T11: a crash before the filler forgets the gap")                                  \
     X(TIER_HALT_LASTS, "T13: a halted replica ignores the objects of a leader that has resumed")             \
     X(TIER_IDLE_NOT_ROLLED, "T1: the records of an idle partition are never uploaded")                       \
     X(TIER_DELAY_IGNORED, "T1: a segment is uploaded before its copy lag is reached")                        \

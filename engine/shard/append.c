@@ -204,8 +204,25 @@ static void refuse_for(struct part *p, struct shard_append_part *ap, enum refuse
     append_finish(p->s, ap, error, why);
 }
 
+// A client that aborts before it has a response may give the same sequences to its next transaction, even with the same records.
+static bool repeats_ended_transaction(const struct part *p, const struct shard_append_part *ap,
+                                      const struct producer_duplicate *original)
+{
+    if (!is_transactional(ap) || SL_CANARY(TXN_REPEATS_ENDED))
+        return false;
+    const struct producer_entry *e =
+        producer_state_find(log_producers(p->log), batch_producer_id(ap->records));
+    return !e || e->txn_first_offset < 0 || original->base_offset < e->txn_first_offset;
+}
+
 void append_duplicate(struct part *p, struct shard_append_part *ap, const struct producer_duplicate *original)
 {
+    if (repeats_ended_transaction(p, ap, original)) {
+        append_finish(
+            p->s, ap, KERR_INVALID_TXN_STATE,
+            "the batch has the sequences of one whose transaction has ended: abort, and write it again");
+        return;
+    }
     ap->base_offset = original->base_offset;
     ap->log_append_time = original->timestamp;
     acks_wait(p, ap, original->last_offset + 1);
@@ -405,13 +422,12 @@ static void append_room_made(void *arg, int err)
     shard_part_unref(p);
 }
 
-// For a batch that is larger than any so far: the journal's files and the memory for appends are as large as that needs.
+// For a batch that is larger than any so far: the journal's files are as large as that needs.
 static void make_place(struct shard *s, uint32_t bytes)
 {
-    sl_log(SL_INFO, "shard", "a batch of %u bytes: journal and memory of shard %u grow for it", bytes,
+    sl_log(SL_INFO, "shard", "a batch of %u bytes: the journal of shard %u grows for it", bytes,
            s->cfg.shard);
     journal_allow(s->journal, bytes);
-    (void)buf_pool_allow(s->env.tail_pool, 2 * (uint64_t)bytes);
     s->big_batch = bytes;
 }
 
@@ -445,7 +461,8 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
         return false;
     if (bytes > s->big_batch)
         make_place(s, bytes);
-    if (!log_has_room(p->log, bytes, max_timestamp)) {
+    bool admitted = pools_admit(p, bytes);
+    if (admitted && !log_has_room(p->log, bytes, max_timestamp)) {
         part_hold(p, HOLD_ROOM);
         reactor_count(s->r, METRIC_SEGMENT_WAITS, 1);
         p->room_since = reactor_now(s->r);
@@ -453,7 +470,7 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
         log_make_room(p->log, bytes, max_timestamp, append_room_made, p);
         return false;
     }
-    p->backpressure = backpressure_of(p, bytes);
+    p->backpressure = admitted ? backpressure_of(p, bytes) : BACKPRESSURE_GROWTH;
     if (p->backpressure) {
         reactor_count(
             s->r, p->backpressure == BACKPRESSURE_JOURNAL ? METRIC_JOURNAL_WAITS : METRIC_APPENDS_SLOWED, 1);
@@ -465,7 +482,7 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
         part_hold(p, HOLD_JOURNAL);
         return false;
     }
-    s->journal_stays_full = false;
+    s->journal_stays_full = p->uses_growth = false;
     return true;
 }
 

@@ -19,8 +19,8 @@
 #define RING            CACHES SET("ring-kb=512,flush-ms=300,segment-bytes=65536,max-batch=3000,shards=1") \
                         SET("slow-disk=0,pause-us=1000,producers=3,lives=8")
 #define JOURNAL_BEHIND  SET("direct=0,slots=1") SCRIPT("serving,wait=30,delay-commits=200") // a kill does not stop the first write
-#define CUT_IN_REPLAY   RING TORN ONE_LOG SET("lives=12,pause-us=20000,max-batch=600") \
-                        SCRIPT("serving,wait=20,stop,serving,wait=20,kill,batch-from-ring,disk-write,power-cut")
+#define TORN_RING       RING TORN ONE_LOG SET("lives=12,pause-us=20000,max-batch=600")
+#define CUT_IN_REPLAY   TORN_RING SCRIPT("serving,wait=20,stop,serving,wait=20,kill,batch-from-ring,disk-write,power-cut")
 #define COMPACTED       PLAIN ",faults,caching --with keyed" SET("compacted=1,compaction-lag-ms=0,cleaner-ms=1") \
                         SET("map-bytes=65536,segment-bytes=8192,max-batch=3000,slow-disk=0,lives=2")
 #define MANY_KEYS       COMPACTED SET("topics=3,partitions=4,pause-us=20000,keys=24") SCRIPT("serving,wait=500,kill")
@@ -169,6 +169,9 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SET("segment-bytes=262144,max-batch=600,pause-us=20000,producers=2,slow-disk=0") SCRIPT("serving,wait=500,stop"),
     [SL_CANARY_CLEAN_TOO_EARLY] = QUIET SET("lives=4") SCRIPT("serving,within=20,stop,journal-removing,kill"),
     [SL_CANARY_BULK_NOT_SYNCED] = "",
+    [SL_CANARY_BULK_NOT_PROBED] = QUIET SET("bulk=1,lives=3") SCRIPT("serving,wait=200,fail-other-write,kill"),
+    [SL_CANARY_PROBE_BESIDE_UNSYNCED] = FAULTY EAGER_WRITEBACK SET("bulk=1,shards=1")
+        SCRIPT("serving,wait=50,stop,bulk-probing,lose-syncs,bulk-probed,heal"),
     [SL_CANARY_CACHING_NOT_SUBMITTED] = CACHING SET("flush-ms=1,lives=2,pause-us=20000")
         SCRIPT("serving,wait=1500,power-cut"),
     [SL_CANARY_DEFER_LATE] = CACHING SET("flush-ms=50,lives=3,pause-us=200000,producers=1")
@@ -192,6 +195,10 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_RING_REMOVED_EARLY] = RING JOURNAL_BEHIND SET("ring-file-ms=10") SCRIPT("wait=30,kill"),
     [SL_CANARY_RING_NO_HEAD] = CUT_IN_REPLAY,
     [SL_CANARY_RING_NOT_SYNCED] = CUT_IN_REPLAY,
+    [SL_CANARY_RING_SYNC_BELIEVED] = TORN_RING
+        SCRIPT("serving,wait=20,stop,serving,wait=20,kill,journal-replayed,fail-write-back,batch-from-ring,disk-write,power-cut"),
+    [SL_CANARY_RING_ALL_REWRITTEN] = TORN_RING
+        SCRIPT("serving,wait=20,stop,serving,wait=20,kill,batch-from-ring,disk-write,power-cut,ring-block-rewritten,power-cut"),
     [SL_CANARY_RING_NOT_REPLAYED] = RING SCRIPT("serving,wait=20,kill"),
     [SL_CANARY_RING_UNREADABLE_SKIPPED] = RING SET("unreadable-is-torn=0")
                                           SCRIPT("serving,wait=20,kill,journal-replayed,fail-reads,ring-scanned,heal"),
@@ -331,6 +338,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_TXN_HELD_OUTLIVES] = "--txns",
     [SL_CANARY_TXN_BATCHES_OVERTAKE] = "--txns",
     [SL_CANARY_TXN_REFUSAL_FORGOTTEN] = "--txns",
+    [SL_CANARY_TXN_REPEATS_ENDED] = "--txns",
     [SL_CANARY_COORD_EPOCH_KEPT] = "--txns",
     [SL_CANARY_APPEND_AT_ANY_END] = MIRROR SET("copiers=2"),
     [SL_CANARY_APPEND_AT_FIRST_ONLY] = MIRROR SET("copiers=2"),

@@ -6,6 +6,7 @@
 #include "engine/base/must.h"
 #include "engine/batch/record.h"
 #include "engine/coord/runtime/coord.h"
+#include "engine/log/format/producer_state.h"
 #include "proto/gen/all.h"
 #include "proto/gen/keys.h"
 #include "tests/sim/dial.h"
@@ -273,6 +274,30 @@ static void first_batch_refused(struct plots *p)
     ended(p, end(p, OLD));
 }
 
+// The producer state lists the last five batches, and the log is searched for the others.
+static void repeat_all(struct plots *p, int32_t from, int32_t to, int16_t wanted, const char *what)
+{
+    for (int32_t sequence = from; sequence < to; sequence++)
+        expect(p, produced(p, produce(p, OLD, 0, sequence)), wanted, what);
+}
+
+// Under the old rules a transaction's end leaves the epoch, and so the sequences, as they are.
+static void sequences_are_reused(struct plots *p)
+{
+    enum { BATCHES = PRODUCER_BATCHES_KEPT + 2 };
+    begin(p, "sequences-reused");
+    repeat_all(p, 0, BATCHES, KERR_NONE, "Produce");
+    repeat_all(p, 0, BATCHES, KERR_NONE, "a retry in its own transaction");
+    struct kp_end_txn_request aborts = {kp_str_of(p->name), p->pid, p->epoch, false};
+    ended(p, post(p, ENDING, KEY_END_TXN, 4 + OLD, &aborts));
+    add(p, 0);
+    repeat_all(p, 0, BATCHES, KERR_TRANSACTION_ABORTABLE, "a batch with the sequence of an aborted one");
+    repeat_all(p, BATCHES, BATCHES + 1, KERR_NONE, "the first batch of the next transaction");
+    repeat_all(p, 0, BATCHES, KERR_TRANSACTION_ABORTABLE, "such a batch beside an open transaction");
+    repeat_all(p, BATCHES, BATCHES + 1, KERR_NONE, "a retry of a transaction's first batch");
+    ended(p, end(p, OLD));
+}
+
 // The decision has raised the epoch, and the producer has not heard of that.
 static void end_is_repeated(struct plots *p)
 {
@@ -296,6 +321,7 @@ static void play(void *arg)
     client_leaves(p);
     batches_wait(p);
     first_batch_refused(p);
+    sequences_are_reused(p);
     end_is_repeated(p);
     for (int i = 0; i < LINKS; i++)
         dial_end(&p->links[i]);

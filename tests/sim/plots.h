@@ -6,6 +6,7 @@
 //  - Offsets of a member that left its group while its commit was held are refused.
 //  - A held InitProducerId whose client has gone fences nobody.
 //  - Held batches reach their log in their order; behind one that was refused no later one is taken.
+//  - A batch counts as a duplicate only while the transaction of its original is open.
 //  - Markers of each life of the broker have a higher coordinator epoch than those before.
 #ifndef SLUICE_TESTS_SIM_PLOTS_H
 #define SLUICE_TESTS_SIM_PLOTS_H

@@ -11,7 +11,7 @@ from confluent_kafka.admin import AdminClient
 open_producers = []
 
 
-def producer(bootstrap, name):
+def producer(bootstrap, name, settings=None):
     p = Producer(
         {
             "bootstrap.servers": bootstrap,
@@ -23,6 +23,7 @@ def producer(bootstrap, name):
             "retry.backoff.ms": 20,
             "retry.backoff.max.ms": 100,
             "compression.type": random.choice(["none", "lz4", "zstd", "gzip", "snappy"]),
+            **(settings or {}),
         }
     )
     p.init_transactions(30)
@@ -69,6 +70,33 @@ def leave_open(bootstrap, topic, partition, name):
     p.produce(topic, b"undecided", key=b"open", partition=partition)
     p.flush(30)
     open_producers.append(p)
+
+
+def send_unflushed(bootstrap, topic, values):
+    """Begins a transaction with a batch for each value, and waits for none."""
+    p = producer(bootstrap, topic, {"batch.num.messages": 1, "compression.type": "none"})
+    p.list_topics(topic, 30)
+    p.begin_transaction()
+    for value in values:
+        p.produce(topic, value, partition=0)
+    open_producers.append(p)
+
+
+def abort_and_go_on(topic, values):
+    """Aborts that transaction, and tries one for each value. Returns the values that were committed."""
+    p, committed = open_producers.pop(), []
+    p.abort_transaction(60)
+    for value in values:
+        p.begin_transaction()
+        p.produce(topic, value, partition=0)
+        try:
+            p.commit_transaction(60)
+            committed.append(value)
+        except KafkaException as e:
+            if not e.args[0].txn_requires_abort():
+                raise
+            p.abort_transaction(60)
+    return {"committed": committed}
 
 
 def delete_records(bootstrap, topic, partition, offset):
@@ -189,6 +217,8 @@ client.serve(
         "offsets": offsets,
         "write": write,
         "leave_open": leave_open,
+        "send_unflushed": send_unflushed,
+        "abort_and_go_on": abort_and_go_on,
         "delete_records": delete_records,
         "read": read,
         "commit_in_a_loop": commit_in_a_loop,
