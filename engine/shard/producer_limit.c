@@ -80,7 +80,8 @@ static void evict_fiber(void *arg)
             v.keys[v.n++] = p->key;
     for (size_t i = 0; i < SL_ARRAY_LEN(IDLE_S); i++)
         (void)evict_by(&v, EVICT_IDLE, IDLE_S[i]);
-    while (tight && (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0)))
+    bool overfull = producer_budget_is_overfull(s->cfg.producers);
+    while (overfull && (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0)))
         continue;
     free(v.keys);
     s->eviction.not_before =
@@ -136,6 +137,7 @@ void producer_limit_start(struct shard *s)
 {
     if (!s->cfg.producers || s->stopping)
         return;
+    s->eviction.not_before = 0; // a follower that has filled the budget waits for one tick at most
     look(s);
     if (++s->eviction.ticks % UNHURRIED_TICKS == 0 && producer_budget_borrows(s->cfg.producers))
         evict(s);

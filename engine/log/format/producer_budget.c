@@ -1,6 +1,7 @@
 // See producer_budget.h.
 #include "engine/log/format/producer_budget.h"
 
+#include "engine/base/canary.h"
 #include "engine/base/sort.h"
 #include "engine/base/state_budget.h"
 #include "engine/log/format/producer_state_private.h"
@@ -19,10 +20,15 @@ static uint64_t tight_from(uint64_t limit)
     return limit - limit / 16;
 }
 
-static uint64_t unlowered(const struct producer_budget *b)
+static uint64_t overfull_from(const struct producer_budget *b)
 {
-    uint64_t entries = b->limits.entries;
-    return SL_MAX(entries, producer_budget_limit(b));
+    return SL_CANARY(STAMPS_EVICT_EARLY) ? near_from(b->limits.entries) : b->limits.followed;
+}
+
+// Timestamps can be wrong, so they evict only enough for a follower or a start to go on for a while.
+static uint64_t stamped_goal(const struct producer_budget *b)
+{
+    return tight_from(overfull_from(b));
 }
 
 void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits)
@@ -33,7 +39,7 @@ void producer_budget_set_limits(struct producer_budget *b, struct producer_limit
     b->limits.entries = limits.entries;
     b->limits.loaded = limits.loaded;
     if (b->loading.on)
-        b->loading.next = tight_from(unlowered(b));
+        b->loading.next = 0;
 }
 
 void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms)
@@ -101,7 +107,12 @@ bool producer_budget_evicts(const struct producer_budget *b, enum producer_evict
 {
     uint64_t entries = b->limits.entries;
     return b->used >=
-           near_from(rule == EVICT_IDLE ? SL_MIN(entries, producer_budget_limit(b)) : unlowered(b));
+           (rule == EVICT_IDLE ? near_from(SL_MIN(entries, producer_budget_limit(b))) : stamped_goal(b));
+}
+
+bool producer_budget_is_overfull(const struct producer_budget *b)
+{
+    return b->used >= overfull_from(b);
 }
 
 bool producer_budget_borrows(const struct producer_budget *b)
@@ -287,13 +298,13 @@ static uint64_t evict_loaded(struct producer_budget *b, enum producer_eviction_r
 // A search that finds nothing is repeated only when the use has grown by an eighth, so loading takes linear time.
 void producer_budget_make_room(struct producer_budget *b)
 {
-    if (!b || !b->loading.on || b->used < b->loading.next)
+    if (!b || !b->loading.on || b->used < b->loading.next || !producer_budget_is_overfull(b))
         return;
-    uint64_t goal = near_from(unlowered(b)), most = b->limits.loaded;
+    uint64_t goal = stamped_goal(b), most = b->limits.loaded;
     b->loading.idle += evict_loaded(b, EVICT_STAMPED_LARGE, goal);
     b->loading.idle += evict_loaded(b, EVICT_STAMPED, goal);
     if (b->used >= most)
         b->loading.young += evict_loaded(b, EVICT_OLDEST, most - most / 8);
-    uint64_t next = SL_MAX(b->used + b->used / 8 + 1, tight_from(unlowered(b)));
+    uint64_t next = b->used < goal ? 0 : b->used + b->used / 8 + 1;
     b->loading.next = b->used < most ? SL_MIN(next, most) : next;
 }

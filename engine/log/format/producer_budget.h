@@ -2,8 +2,8 @@
 //
 // An entry is idle after five minutes without a batch or marker, by the broker's monotonic clock. That clock has not seen what was
 // loaded from disk, or copied by a follower that is behind. Such an entry is *inherited*. It is idle five minutes after it came, or
-// sooner by its timestamp. A client chooses that, so it counts only for the lowest offsets of a log with many entries, and only if no
-// earlier batch is recent. An entry with an open transaction always stays.
+// sooner by its timestamp. A client chooses that, so it counts only when the budget is overfull, only for the lowest offsets of a log
+// with many entries, and only if no earlier batch is recent. An entry with an open transaction always stays.
 //
 // Any thread may read a budget. A state belongs to its owner, and while the budget is loading all states belong to one thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_BUDGET_H
@@ -39,7 +39,7 @@ struct producer_budget {
         bool on;
         struct list_node states;
         int64_t wall_ms;
-        uint64_t next;        // the use at which it evicts again
+        uint64_t next;        // it does not evict again below this use
         uint64_t idle, young; // evicted entries
     } loading;
 };
@@ -70,10 +70,13 @@ void producer_budget_join(struct producer_budget *b, struct producer_state *s, u
 uint64_t producer_budget_limit(const struct producer_budget *b);
 // Whether three quarters of that are used. That is worth a warning.
 bool producer_budget_is_near(const struct producer_budget *b);
-// Whether eviction goes on by `rule`. Timestamps can be wrong, so a limit that is lowered below b->limits.entries does not let them decide.
+// Whether an eviction by `rule` that has begun goes on.
 bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule);
 // Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
 bool producer_budget_is_tight(const struct producer_budget *b);
+// Whether timestamps may begin an eviction. That is at b->limits.followed, where replication would otherwise stall. Below it only new
+// producers wait, which is better than to store a retry twice.
+bool producer_budget_is_overfull(const struct producer_budget *b);
 // Whether the entries take more than their part, so that the idle ones should leave the memory to other state.
 bool producer_budget_borrows(const struct producer_budget *b);
 

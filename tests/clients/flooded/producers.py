@@ -145,6 +145,19 @@ def the_key_is_dynamic(ctx):
         same(([(3200, 800)], 0), (site.limit(LIMIT), site.total(EVICTED)), "the gauges and evictions after a restart")
 
 
+def backfill_is_retried(ctx):
+    """Near the limit, a start forgets no producer for its old timestamps."""
+    with Site(ctx, 48, 1, {KEY: 1600}) as site:
+        site.start()
+        flood = Flood(site)
+        check(flood.run(100, -HOUR_MS), "the flood was never refused")
+        site.kill_and_start()
+        for partition, stored in enumerate(flood.stored):
+            again = flood.at_leader(partition, operator.methodcaller("produce", TOPIC, partition, flood.records(stored[0], -HOUR_MS)))
+            same(0, again.base_offset, f"offset of the oldest producer's retry in partition {partition}")
+        same(0, site.total(EVICTED), "evictions")
+
+
 def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
     """`writer`: the build that makes the directory, without a limit."""
     with Site(ctx, limit_mib) as site:
@@ -161,13 +174,13 @@ def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
             flood.verify()
             ((used, most),) = site.limit(LIMIT)
             same(not skew_ms, "have been evicted to start" in site.said(), "whether the log warns of young entries")
-            check(used < (most if skew_ms else producers * PARTITIONS) and site.total(EVICTED), f"{used} entries of {most} were loaded")
+            check(used < (1.5 * most if skew_ms else producers * PARTITIONS) and site.total(EVICTED), f"{used} entries of {most} were loaded")
             site.kill_and_start()
             flood.verify()
 
 
 def idle_entries_go_at_startup(ctx):
-    opens_above_the_limit(ctx, ctx.build, 64, 900, -HOUR_MS, clean=True)
+    opens_above_the_limit(ctx, ctx.build, 64, 1500, -HOUR_MS, clean=True)
 
 
 def young_entries_go_at_startup(ctx):
@@ -179,5 +192,5 @@ def directory_of_the_last_release(ctx):
     opens_above_the_limit(ctx, release.build_of(release.LAST_WITHOUT_LIMITS, ctx.deps), 256, 20_000, 0, clean=False)
 
 
-CASES = [refused, the_key_is_dynamic, idle_entries_go_at_startup]
+CASES = [refused, the_key_is_dynamic, backfill_is_retried, idle_entries_go_at_startup]
 LONG_CASES = [refused_with_old_timestamps, young_entries_go_at_startup, refused_by_three_nodes, directory_of_the_last_release]
