@@ -91,6 +91,7 @@ static void unfence(struct decision *d, struct meta_broker *b)
     session_of(d->sessions, b->id)->serving_since = d->now;
     recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_FENCED, &r);
     broker_review(d, false);
+    session_of(d->sessions, b->id)->expected_until = 0;
 }
 
 static void clear_flag(struct decision *d, int32_t id, enum node_flag flag)
@@ -191,6 +192,13 @@ static void take_cordons(struct decision *d, const struct meta_broker *b, const 
         recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_CORDONS, &r);
 }
 
+// Had it stayed silent, it would have led until its session's end. So no partition waits longer for it because it has come back.
+static void note_restart(struct session *s, const struct meta_broker *b, const heartbeat *in)
+{
+    if (s->silent && !b->fenced && in->want_fence && !SL_CANARY(LAST_LEADER_NOT_AWAITED))
+        s->expected_until = s->deadline;
+}
+
 int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
 {
     const heartbeat *in = c->request;
@@ -201,6 +209,7 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     // One that has waited behind a slow commit extends the session, but its broker may have died since.
     bool is_alive = d->waited < d->sessions->term / 2 || SL_CANARY(STALE_HEARTBEAT_UNFENCES);
     bool was_silent = is_alive && session_of(d->sessions, b->id)->silent;
+    note_restart(session_of(d->sessions, b->id), b, in);
     session_of(d->sessions, b->id)->silent &= !is_alive;
     bool fence = !take_offline_dirs(d, b, in) || in->want_fence;
     take_cordons(d, b, in);

@@ -197,8 +197,27 @@ static struct ids heard_of(const struct change *c, struct ids all)
     return heard;
 }
 
+// The last leader, if it is restarting and nobody is in sync. It may have records of acks=1 that the other eligible replicas lack.
+static int32_t expected_leader(const struct change *c)
+{
+    const struct meta_partition *p = c->was;
+    int32_t last = p->leader == NO_LEADER && p->last_known_elr_n == 1 ? p->last_known_elr[0] : p->leader;
+    if (c->isr.n || !c->d->sessions || !ids_have(eligible(c), last))
+        return NO_LEADER;
+    return c->d->now < session_of(c->d->sessions, last)->expected_until ? last : NO_LEADER;
+}
+
+static bool awaits_last_leader(const struct change *c)
+{
+    int32_t last = expected_leader(c);
+    return last != NO_LEADER && !c->forced && !broker_serves(decision_broker(c->d, last));
+}
+
 static int32_t elect_clean(const struct change *c)
 {
+    int32_t expected = expected_leader(c);
+    if (expected != NO_LEADER && change_usable(c, expected))
+        return expected;
     if (c->preferred && ids_have(c->isr, change_preferred(c)))
         return change_preferred(c);
     if (ids_have(c->isr, c->was->leader))
@@ -303,7 +322,11 @@ void change_settle(struct change *c)
     SL_ASSERT(
         c->leader == NO_LEADER || ids_have(c->isr, c->leader) ||
         (!c->isr.n && (ids_have(IDS(c->was, isr), c->leader) || ids_have(IDS(c->was, elr), c->leader))));
-    if (is_unproven_heir(c, asked)) { // until one of them sends a heartbeat
+    if (awaits_last_leader(c)) {
+        c->leader = NO_LEADER;
+        uint64_t until = session_of(c->d->sessions, expected_leader(c))->expected_until;
+        c->d->elects_at = c->d->elects_at ? SL_MIN(c->d->elects_at, until) : until;
+    } else if (is_unproven_heir(c, asked)) { // until one of them sends a heartbeat
         c->leader = NO_LEADER;
         c->isr = NOBODY;
     } else if (c->leader == NO_LEADER) {

@@ -59,6 +59,8 @@ static int16_t commit(struct meta *m, struct decision *d)
     }
     if (d->wanted && m->control)
         m->control->leaderless_at = 0;
+    if (d->elects_at && m->control)
+        m->control->leaderless_at = SL_MIN(m->control->leaderless_at, d->elects_at);
     bool shows = !d->amends || !m->only_progress;
     decision_end(d);
     if (any && !rc && shows)

@@ -19,6 +19,9 @@ struct session {
     uint64_t lowered_capacity; // likewise: capacity_own_lowered
     // It may be dead: no heartbeat since this controller took over or its connection ended, or for half a session.
     bool silent;
+    // It was silent, and then asked to be fenced, as a restarted broker does. This is when the session of its last run would have ended.
+    // It outlasts a registration, and is 0 once the broker is unfenced.
+    uint64_t expected_until;
     bool hands_over;               // it has reported so since the last rule_watch_hand_overs
     uint64_t serving_since;        // when it was unfenced, or this controller took over
     uint64_t distrust, trusted_at; // balance.c: for how long and until when it gets no leaderships back
@@ -73,6 +76,8 @@ struct decision {
     struct changed *changed;    // partitions
     uint32_t unclean_elections;
     bool amends; // its only record is a running broker's registration
+    // The first time at which a partition stops waiting for its last leader; 0: none waits.
+    uint64_t elects_at;
     // recovery.c
     const struct log_queries *logs; // what replicas have reported; may be NULL
     struct log_wanted *wanted;      // partitions whose election needs such reports, last first

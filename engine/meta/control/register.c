@@ -180,7 +180,8 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
         b->epoch = d->offset + d->rs.n;
         b->shutting_down = false;
         struct session *s = session_of(d->sessions, b->id);
-        *s = (struct session){.id = b->id, .applied = -1, .comeback = s->comeback};
+        *s = (struct session){
+            .id = b->id, .applied = -1, .expected_until = s->expected_until, .comeback = s->comeback};
     }
     add_record(d, b, in);
     ((struct kp_broker_registration_response *)c->response)->broker_epoch = b->epoch;

@@ -264,6 +264,15 @@ static void store_incarnation(struct node *n)
         node_fail(n, rc, "%s/sluice.incarnation: %s", n->m->dir, strerror(-rc));
 }
 
+// The last run stopped cleanly, but could not tell a controller, as when the whole cluster stops. Unlike a crash, that shows on any
+// machine that the run is over. If this disk is a copy and its original has started since, the progress has voided the previous epoch.
+static bool stopped_unfenced(const struct node *n)
+{
+    const struct meta_broker *b = registration(n);
+    return b && !b->fenced && b->epoch == n->clean_epoch && b->epoch == n->self.previous_epoch &&
+           n->progress.found >= 0 && !SL_CANARY(CLEAN_STOP_AWAITS_SESSION);
+}
+
 static void choose_incarnation(struct node *n)
 {
     struct meta *m = n->m;
@@ -279,6 +288,8 @@ static void choose_incarnation(struct node *n)
     if (registration(n) && registration(n)->epoch != n->self.previous_epoch)
         sl_log(SL_WARN, "node",
                "this broker may have lost records: its replicas count again when they have caught up");
+    if (sl_uuid_is_zero(&n->self.id) && stopped_unfenced(n))
+        (void)fence_last_life(n);
     bool keeps_id = !sl_uuid_is_zero(&n->self.id) && (SL_CANARY(SAME_EPOCH_NEW_LIFE) || fence_last_life(n));
     // A new broker epoch voids the last run's assignments, and what leaders remember of its fetches.
     if ((keeps_id && (!in_doubt || SL_CANARY(DOUBT_KEEPS_EPOCH))) || n->failed)

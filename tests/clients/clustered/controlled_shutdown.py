@@ -108,6 +108,37 @@ def fragile_writers(ctx):
     c.stop()
 
 
+def stop_node_by_node(c, topic):
+    """Returns the offset of a record that only the last node has."""
+    c.create(topic, 1, c.nodes)
+    for n in c.nodes[:2]:
+        n.stop()
+    c.until(lambda: c.partitions(topic, c.node(3))[0].isr == [3], "the last node to be alone in sync")
+    offset = c.at_leader(topic, 0, lambda link: link.produce(topic, 0, batch.encode([b"last"]), acks=1)).base_offset
+    c.node(3).stop()
+    return offset
+
+
+def whole_cluster(ctx, reboots=False):
+    """The last node stops without a quorum, and starts last. It keeps what it has acknowledged with acks=1."""
+    c = three(ctx, {"broker.session.timeout.ms": LIMIT * 1000})
+    offset = stop_node_by_node(c, "t")
+    if reboots:  # the file ends with the kernel's boot id
+        path = c.node(3).data / "sluice.incarnation"
+        path.write_text(path.read_text().rpartition(" ")[0] + " 0-0\n")
+    for n in c.nodes[:2]:
+        n.spawn()
+    c.until(lambda: all(n.serving() for n in c.nodes[:2]), "two nodes to serve")
+    c.start()
+    same(offset + 1, c.write("t", b"next"), "offset of the next record")
+    same(b"last", c.read("t", offset), "the last record before the stop")
+    c.stop()
+
+
+def whole_cluster_reboots(ctx):
+    whole_cluster(ctx, reboots=True)
+
+
 def under_kafka(ctx):
     """Its controller fences the broker, and nobody lists it. Its broker's fetches make no client."""
     c = Cluster(ctx, {"offsets.topic.replication.factor": 3})
@@ -138,5 +169,5 @@ def beside_kafka(ctx):
     c.stop()
 
 
-CASES = [lingers, quick, fragile_writers]
-LONG = [under_kafka, beside_kafka]
+CASES = [lingers, quick, fragile_writers, whole_cluster]
+LONG = [whole_cluster_reboots, under_kafka, beside_kafka]

@@ -313,6 +313,64 @@ static void test_an_empty_replica_waits_one_session_for_the_others(void **state)
     assert_int_equal(part(0)->leader, 1);
 }
 
+// ---- the last leader of a cluster that was stopped ----------------------------------------------------------------------
+// No controller has heard of the stop of broker 3. Its next run asks to be fenced 3 s into the session, when the others serve.
+static void restart_last_leader(const char *unclean)
+{
+    begin(true, "2");
+    configure("unclean.leader.election.enable", unclean);
+    beat(1, FENCE);
+    beat(2, FENCE);
+    fail_over();
+    beat(1, SERVE);
+    beat(2, SERVE);
+    now += 3 * SECOND;
+    beat(3, FENCE);
+    tick();
+    assert_int_equal(part(0)->leader, NO_LEADER);
+    assert_ids(part(0), elr, 2, 3);
+}
+
+static void test_the_last_leader_is_awaited_and_elected(void **state)
+{
+    for (int i = 0; i < 2; i++) {
+        restart_last_leader(i ? "true" : "false");
+        assert_int_equal(enrol(registration(3, broker(3)->epoch)), 0);
+        tick();
+        beat(3, SERVE);
+        assert_int_equal(part(0)->leader, 3);
+        beat(3, FENCE); // it is not silent now
+        assert_int_equal(part(0)->leader, 2);
+        cluster_end();
+    }
+}
+
+static void test_but_only_until_its_old_session_ends(void **state)
+{
+    restart_last_leader("false");
+    uint64_t session_ends = now + 6 * SECOND;
+    now = session_ends - 1;
+    beat(3, FENCE);
+    DECIDE(rule_leaderless(&d), assert_int_equal(d.elects_at, session_ends));
+    assert_int_equal(part(0)->leader, NO_LEADER);
+    now = session_ends;
+    tick();
+    assert_int_equal(part(0)->leader, 2);
+}
+
+static void test_nor_after_a_loss_or_against_the_operator(void **state)
+{
+    restart_last_leader("false");
+    assert_int_equal(elect(0, true), 0);
+    assert_int_equal(part(0)->leader, 2);
+    cluster_end();
+    restart_last_leader("false");
+    now += 6 * SECOND - 1;
+    session_of(&sessions, 3)->deadline = 0;
+    assert_int_equal(enrol(registration(3, -1)), 0);
+    assert_int_equal(part(0)->leader, 2);
+}
+
 // ---- preferred leaders --------------------------------------------------------------------------------------------------
 static void cold_start(uint64_t interval)
 {
@@ -463,6 +521,9 @@ int main(void)
         cmocka_unit_test(test_replicas_that_do_not_respond),
         cmocka_unit_test_teardown(test_reports_of_an_earlier_run_do_not_count, end),
         cmocka_unit_test_teardown(test_an_empty_replica_waits_one_session_for_the_others, end),
+        cmocka_unit_test(test_the_last_leader_is_awaited_and_elected),
+        cmocka_unit_test_teardown(test_but_only_until_its_old_session_ends, end),
+        cmocka_unit_test_teardown(test_nor_after_a_loss_or_against_the_operator, end),
         cmocka_unit_test_teardown(test_preferred_leaders_return_once_after_an_outage, end),
         cmocka_unit_test_teardown(test_a_broker_that_keeps_handing_over_waits_longer, end),
         cmocka_unit_test_teardown(test_a_follower_is_forgiven_its_lapses, end),

@@ -1,10 +1,12 @@
 #include "tests/sim/cluster/plots/plots.h"
 
 #include "tests/sim/cluster/plots/hand_overs.h"
+#include "tests/sim/cluster/plots/deletions.h"
 #include "tests/sim/cluster/plots/distance.h"
 #include "tests/sim/cluster/plots/failover.h"
 #include "tests/sim/cluster/plots/full_disks.h"
 #include "tests/sim/cluster/plots/planned_work.h"
+#include "tests/sim/cluster/plots/producers.h"
 #include "tests/sim/cluster/plots/stage.h"
 #include "tests/sim/cluster/plots/stops.h"
 
@@ -377,6 +379,12 @@ static const struct plot {
     {plot_tier_copy_deletes_topic, SL_CANARY_TIER_COPY_DELETES},
     {plot_tier_copy_deletes_topic, SL_CANARY_TIER_HOLD_FORGOTTEN},
     {plot_tier_copy_deletes_unseen, SL_CANARY_TIER_DELETED_UNCHECKED},
+    {plot_tier_copy_beside_original, SL_CANARY_TIER_RUNS_UNWATCHED},
+    {plot_tier_copy_beside_original, SL_CANARY_TIER_TWIN_FORGOTTEN},
+    {plot_tier_short_runs, SL_CANARY_TIER_WATCH_RESTARTS},
+    {plot_tier_late_sign, SL_CANARY_TIER_CHANGE_IS_LIFE},
+    {plot_tier_gap_after_crash, SL_CANARY_TIER_NO_GAP},
+    {plot_tier_gap_after_crash, SL_CANARY_TIER_GAP_FORGOTTEN},
     {plot_standalone_end_lost, SL_CANARY_LOST_END_REUSED},
     {plot_all_cached_are_killed, SL_CANARY_NONE},
     {plot_cached_beside_frozen_directory, SL_CANARY_NONE},
@@ -391,8 +399,21 @@ static const struct plot {
     {plot_stop_without_clients, SL_CANARY_IDLE_BROKER_LINGERS},
     {plot_whole_cluster_stops, SL_CANARY_LAST_BROKER_LINGERS},
     {plot_late_stop, SL_CANARY_LINGER_UNBOUNDED},
+    {plot_crash_in_deletion, SL_CANARY_DELETION_NOT_FINISHED},
+    {plot_node_crashes_in_deletion, SL_CANARY_KEPT_NOTED_LATE},
+    {plot_deleted_directory_returns, SL_CANARY_OLD_DELETION_REPEATED},
+    {plot_only_replica_misses_deletion, SL_CANARY_SOLE_WATERMARK_KEPT},
+    {plot_journal_forgets, SL_CANARY_JOURNAL_KEEPS_REMOVED},
+    {plot_crash_in_erasure, SL_CANARY_JOURNAL_ERASES_EARLY},
+    {plot_full_disk_forgets, SL_CANARY_NONE},
     {plot_leadership_returns, SL_CANARY_NONE},
     {plot_stop_under_silence, SL_CANARY_NONE},
+    {plot_last_leader_restarts, SL_CANARY_LAST_LEADER_NOT_AWAITED},
+    {plot_last_leader_reboots, SL_CANARY_CLEAN_STOP_AWAITS_SESSION},
+    {plot_last_leader_dies_in_its_start, SL_CANARY_NONE},
+    {plot_clone_of_stopped_broker, SL_CANARY_NONE},
+    {plot_backfill_is_retried, SL_CANARY_STAMPS_EVICT_EARLY},
+    {plot_backfill_is_retried_at_follower, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -211,3 +211,81 @@ void plot_stop_under_silence(struct stage *s)
         expect_return(s);
     }
 }
+
+// ---- the whole cluster, node by node ----------------------------------------------------------------------------------------
+enum { LONG_SESSION_MS = 9000 };
+
+// Node 3 is the last in sync, and no controller hears of its stop. The others are back first. Returns the end of its log.
+static int64_t stop_all_and_start_two(struct stage *s)
+{
+    s->c.session_ms = LONG_SESSION_MS;
+    stage_up(s, "4123");
+    stage_create(s, "t", "123", "2");
+    stage_stop(s, 1);
+    stage_stop(s, 2);
+    stage_await_sets(s, "t", "3", "2");
+    for (int i = 0; i < 3; i++)
+        STAGE_AWAIT(s, stage_try_write(s, "t", 1), "node 3 takes no record with acks=1");
+    int64_t end = stage_ends(s, 3, "t").appended_end;
+    stage_stop(s, STAGE_CONTROLLER);
+    stage_stop(s, 3);
+    stage_up(s, "412");
+    stage_pass(s, 3 * SEC);
+    return end;
+}
+
+static void last_leader_returns(struct stage *s, bool reboots)
+{
+    int64_t end = stop_all_and_start_two(s);
+    if (reboots)
+        stage_power_cut(s, 3);
+    stage_up(s, "3");
+    stage_await_sets(s, "t", "123", "");
+    for (int32_t id = 1; id <= 3; id++)
+        if (stage_ends(s, id, "t").appended_end != end)
+            run_fail(s->r, "node %d lacks records that were acknowledged before a clean stop", id);
+    stage_verify(s, "t");
+}
+
+void plot_last_leader_restarts(struct stage *s)
+{
+    last_leader_returns(s, false);
+}
+
+void plot_last_leader_reboots(struct stage *s)
+{
+    last_leader_returns(s, true);
+}
+
+// The partition waits for it no longer than if it had never come back.
+void plot_last_leader_dies_in_its_start(struct stage *s)
+{
+    (void)stop_all_and_start_two(s);
+    uint64_t session_ends = now(s) + LONG_SESSION_MS * MS - 3 * SEC;
+    stage_start(s, 3);
+    while (!meta_find_broker(stage_image(s), 3)->fenced && now(s) < session_ends)
+        stage_pass(s, MS / 10);
+    stage_kill(s, 3);
+    STAGE_AWAIT(s, stage_leader(s, "t") == 2, "the partition waits for ever for its last leader");
+    if (now(s) > session_ends + 2 * SEC)
+        run_fail(s->r, "the partition waits for its last leader beyond its session");
+    stage_verify(s, "t");
+}
+
+// The original keeps its broker epoch, so the clone has a clean stop in the epoch that is registered.
+void plot_clone_of_stopped_broker(struct stage *s)
+{
+    stage_up(s, "41");
+    stage_create(s, "t", "1", "1");
+    stage_stop(s, 1);
+    stage_restore(s, STAGE_SPARE, stage_snapshot(s, 1));
+    stage_up(s, "1");
+    stage_write(s, "t");
+    int32_t epoch = stage_partition(s, "t")->leader_epoch;
+    stage_power_cut(s, STAGE_SPARE);
+    stage_start(s, STAGE_SPARE);
+    stage_pass(s, 2 * MS * STAGE_SESSION_MS);
+    if (stage_partition(s, "t")->leader_epoch != epoch)
+        run_fail(s->r, "a clone has fenced its original");
+    stage_verify(s, "t");
+}

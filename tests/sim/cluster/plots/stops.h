@@ -12,5 +12,9 @@ void plot_stop_without_clients(struct stage *s);
 void plot_whole_cluster_stops(struct stage *s);
 void plot_late_stop(struct stage *s);
 void plot_stop_under_silence(struct stage *s);
+void plot_last_leader_restarts(struct stage *s);
+void plot_last_leader_reboots(struct stage *s);
+void plot_last_leader_dies_in_its_start(struct stage *s);
+void plot_clone_of_stopped_broker(struct stage *s);
 
 #endif
