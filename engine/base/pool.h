@@ -131,6 +131,9 @@ bool buf_pool_has_gap(const struct buf_pool *p, size_t n);
 /* Raises the limit to `bytes`, as far as `most` allows. True: it is that now, or was more. */
 bool buf_pool_allow(struct buf_pool *p, size_t bytes);
 
+/* Lowers the limit towards `bytes`, a whole number of slabs, as far as free slabs and loans allow. Returns the limit. */
+size_t buf_pool_lower(struct buf_pool *p, size_t bytes);
+
 /* Gives wholly free slabs beyond `keep` bytes back to the system; returns bytes given back. */
 size_t buf_pool_trim(struct buf_pool *p, size_t keep);
 

@@ -422,6 +422,24 @@ size_t buf_pool_trim(struct buf_pool *p, size_t keep)
     return given;
 }
 
+size_t buf_pool_lower(struct buf_pool *p, size_t bytes)
+{
+    while (p->cfg.limit > bytes) {
+        p->cfg.limit -= BUF_POOL_SLAB;
+        if (buf_set_reserved(p, p->reserved))
+            continue;
+        p->cfg.limit += BUF_POOL_SLAB;
+        if (p->pending)
+            buf_ahead_collect(p, true);
+        if (!p->free_slabs)
+            break;
+        buf_slab_close(p, p->free_head[TOP_ORDER] / BLOCKS_PER_SLAB);
+    }
+    if (p->borrowed)
+        buf_note_demand(p);
+    return p->cfg.limit;
+}
+
 /* Bytes of free slabs that may stay. */
 static size_t buf_keep(const struct buf_pool *p)
 {

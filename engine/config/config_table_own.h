@@ -35,7 +35,7 @@
       HIGH, READ_ONLY, USED, 0, \
       "Memory for requests and cached records across all reactors, reserved at startup and used on demand. Half " \
       "holds the newest records, and a quarter caches records read from disk. A batch larger than a reactor's share " \
-      "grows that share permanently. Unless this is set, each part follows the machine: up to a quarter of the memory " \
+      "grows that share for a while. Unless this is set, each part follows the machine: up to a quarter of the memory " \
       "limit for recent records, a sixteenth for the read cache, and 32 MiB per network thread for requests. Under a " \
       "memory limit below about 610 MiB they are smaller: see sluice.memory.plan.") \
     X(SLUICE_MEMORY_PLAN, "sluice.memory.plan", STRING, "", ANY, LOW, READ_ONLY, USED, 0, \

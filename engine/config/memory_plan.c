@@ -264,6 +264,11 @@ static void describe(const struct memory_plan *p, char *text, size_t cap)
         p->total > p->limit ? " " MEMORY_PLAN_EXCEEDED : "");
 }
 
+uint64_t memory_plan_large_batches(const struct memory_plan *plan)
+{
+    return plan->limit / 8;
+}
+
 uint64_t memory_plan_sockets(const struct memory_plan *plan)
 {
     return plan->limit / (64 * KIB);

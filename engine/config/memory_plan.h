@@ -88,6 +88,10 @@ struct memory_plan memory_plan_of(const struct config *cfg);
 /* The budget of plan->state, which lives as long as the configuration that adopted the plan. NULL: none was adopted. Any thread. */
 struct state_budget *memory_plan_state(const struct config *cfg);
 
+/* The bytes by which the pools of all shards together may grow for large batches (engine/log/segment/growth.h). Like a large request,
+ * that uses the memory that the other parts leave idle. */
+uint64_t memory_plan_large_batches(const struct memory_plan *plan);
+
 /* The default limit of sockets, and of the bytes of metrics that clients push. */
 uint64_t memory_plan_sockets(const struct memory_plan *plan);
 uint64_t memory_plan_client_metrics(const struct memory_plan *plan);

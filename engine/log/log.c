@@ -360,6 +360,12 @@ bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp)
     return segment_tail_in_memory(s) && segment_reserve(s, l->env->tail_pool, bytes);
 }
 
+void log_unreserve(struct log *l)
+{
+    if (log_active(l))
+        segment_unreserve(log_active(l));
+}
+
 // The ring's size is a power of two.
 static struct log_mark *mark_at(const struct log *l, uint32_t i)
 {

@@ -154,6 +154,8 @@ int log_drop_torn(struct log *l);
 // extent memory, the tail block loaded. False: call log_make_room (once) and hold the log's appends back, in order,
 // until `done` runs; done never runs inside log_make_room. (Journal room is the caller's to check: journal_room.)
 bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp);
+// Frees the memory that log_has_room has reserved beyond the last extent with records.
+void log_unreserve(struct log *l);
 typedef void (*log_room_fn)(void *arg, int err); // 0, -ENOSPC, -ENOMEM, -EIO
 void log_make_room(struct log *l, uint32_t bytes, int64_t max_timestamp, log_room_fn done, void *arg);
 // Whether the active segment's index can express `offset`, the last one of a leader's batch. After compaction there may be a gap of

@@ -186,6 +186,8 @@ static const char *backpressure_text(const struct part *p)
         return "write-back to the segments is behind";
     case BACKPRESSURE_RING:
         return "the cache ring of topics with write.caching is full, or its writes do not complete";
+    case BACKPRESSURE_GROWTH:
+        return "other partitions have the memory for large batches";
     case BACKPRESSURE_DEFERRED:
         return "the flushes of topics with write.caching are behind";
     default:

@@ -75,6 +75,47 @@ static void check_memory(struct timer *t)
         arm(s, t, cache_budget_left(s->cfg.cache_budget) >= AMPLE_BYTES ? AMPLE_WATCH_NS : PREFAULT_WATCH_NS);
 }
 
+// ---- large batches (growth.h) -------------------------------------------------------------------------------------------
+// Appends that have to wait on begin their time limit anew.
+static void growth_changed(struct growth *g)
+{
+    append_on_room(SL_CONTAINER_OF(g, struct shard, growth));
+}
+
+static bool evict_for_growth(struct growth *g)
+{
+    return log_env_reclaim(g->env, 1) > 0;
+}
+
+// A batch that was admitted may have reserved its memory, and then have been refused or found to be a duplicate.
+static bool finish_admitted(struct growth *g)
+{
+    struct shard *s = SL_CONTAINER_OF(g, struct shard, growth);
+    for (enum hold why = HOLD_ROOM; why <= HOLD_JOURNAL; why++)
+        list_foreach(n, &s->holds[why])
+        {
+            if (list_entry(n, struct part, hold_node)->uses_growth)
+                return false;
+        }
+    for (struct part *p = s->parts; p; p = p->hh.next)
+        if (p->hold != HOLD_ROOM)
+            log_unreserve(p->log);
+    return true;
+}
+
+static const struct growth_owner GROWTH_OWNER = {growth_changed, evict_for_growth, finish_admitted};
+
+// The pool takes two such batches, or one beside what it holds otherwise.
+bool pools_admit(struct part *p, uint32_t bytes)
+{
+    struct growth *g = &p->s->growth;
+    uint64_t two = 2 * (uint64_t)bytes;
+    bool large = two > g->base;
+    p->uses_growth = large && growth_admit(g, SL_MIN(two - g->base, bytes + BUF_POOL_SLAB), p->uses_growth);
+    return !large || p->uses_growth;
+}
+
+// ---- beginning ----------------------------------------------------------------------------------------------------------
 // `most`: what it may grow to for a large batch.
 static struct buf_pool *pool_make(struct shard *s, uint64_t floor, uint64_t bytes, uint64_t most,
                                   struct lender *lender)
@@ -106,6 +147,8 @@ void pools_create(struct shard *s)
     timer_init(&s->memory_check, check_memory);
     s->env.tail_pool = pool_make(s, cfg->recent_bytes, cfg->tail_pool_bytes,
                                  2 * (uint64_t)cfg->largest_batch + BUF_POOL_SLAB, cfg->tail_lender);
+    if (s->env.tail_pool)
+        growth_init(&s->growth, &GROWTH_OWNER, cfg->growth, &s->env, s->env.tail_pool);
     uint64_t most = cfg->largest_batch ? READ_MOST : 0; // others' segments may have larger ones than may come
     s->env.read_pool = pool_make(s, 0, cfg->read_pool_bytes, most, cfg->read_lender);
 }

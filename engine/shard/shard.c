@@ -324,6 +324,7 @@ static struct cache *cache_make(struct shard *s)
     const struct shard_config *cfg = &s->cfg;
     struct cache_config c = {.pool = s->env.read_pool,
                              .lender = cfg->read_lender,
+                             .growth = cfg->growth,
                              .limit = cfg->cache_bytes,
                              .extent_bytes = cfg->cache_extent ? cfg->cache_extent : CACHE_EXTENT,
                              .in_flight = cfg->cold_reads ? cfg->cold_reads : CACHE_READS};
@@ -383,8 +384,9 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
     s->store = store;
     s->ready = ready;
     s->ready_arg = arg;
-    s->big_batch = SL_MIN(journal_max_bytes(&cfg->journal), cfg->tail_pool_bytes / 2);
-    s->max_batch = SL_MAX(s->big_batch, SL_MIN(journal_most_bytes(), (uint64_t)cfg->largest_batch));
+    s->big_batch = journal_max_bytes(&cfg->journal);
+    s->max_batch = SL_MAX(SL_MIN(s->big_batch, cfg->tail_pool_bytes / 2),
+                          SL_MIN(journal_most_bytes(), (uint64_t)cfg->largest_batch));
     catch_up_init(s);
     for (int why = 0; why < HOLDS; why++)
         list_init(&s->holds[why]);
@@ -566,6 +568,7 @@ void shard_destroy(struct shard *s)
     if (s->slice.converting)
         free(convert_end(&s->slice.converter));
     convert_ctx_destroy(&s->slice.convert);
+    growth_destroy(&s->growth);
     if (s->cfg.tail_lender)
         lender_set_need(s->cfg.tail_lender, &s->env.claim, LENDER_IDLE);
     if (s->env.tail_pool)

@@ -23,6 +23,7 @@
 #include "engine/log/clean/compact.h"
 #include "engine/log/log.h"
 
+struct growth_budget;
 struct shard;
 struct tier_host;
 
@@ -490,8 +491,9 @@ struct shard_config {
     uint64_t retain_bytes; // and at most for older ones; 0: none are kept
     struct disk *disk;     // shared by the shards on its volume, and outlives them; NULL: it has one alone
     // The largest batch that may come. What the journal's files or the pools have too little for makes them grow when it
-    // comes, and they stay so. 0: what they have is the limit.
+    // comes. The files stay so. 0: what they have is the limit.
     uint32_t largest_batch;
+    struct growth_budget *growth;  // of both pools, and outlives the shard; NULL: there is no limit
     uint64_t growth_bytes;         // address space that each pool may reserve for that; 0: any
     struct prefault *prefault;     // gets memory of the pools ready; outlives the shard; NULL: nobody does
     uint32_t read_ahead;           // bytes that a sequential reader is read ahead at most; 0: never

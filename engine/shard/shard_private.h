@@ -6,6 +6,8 @@
 #include "engine/shard/replica_private.h"
 #include "engine/base/table.h"
 #include "engine/batch/convert.h"
+#include "engine/log/journal/bulk.h"
+#include "engine/log/segment/growth.h"
 #include "engine/log/segment/trash.h"
 #include "engine/log/tier/tier.h"
 #include "engine/shard/catch_up.h"
@@ -39,6 +41,7 @@ enum backpressure {
     BACKPRESSURE_WRITEBACK, // it is behind the journal
     BACKPRESSURE_RING,      // the cache ring has no room
     BACKPRESSURE_DEFERRED,  // write caching has too many bytes that are not durable
+    BACKPRESSURE_GROWTH,    // the batch is large, and other pools have the memory for that
 };
 
 // cleaner.c. Times are monotonic ns.
@@ -71,6 +74,7 @@ struct part {
     uint32_t refs;             // in-flight appends, reads, fibers
     bool closing;              // being deleted: new requests find nothing
     bool crowded;              // it has refused a new producer (producer_limit.h)
+    bool uses_growth;          // its next batch was admitted to shard.growth
     bool retaining;            // a sweep of retention is at it
     bool uncleanable;          // compaction gave it up
     struct part_cleaning cleaning;
@@ -230,8 +234,9 @@ struct shard {
     struct shard_config cfg;
     struct store *store;
     struct log_env env;
-    uint64_t max_batch; // bytes of a batch that can be appended at all
-    uint64_t big_batch; // and without making journal or pool grow
+    uint64_t max_batch;   // bytes of a batch that can be appended at all
+    uint64_t big_batch;   // and without making the journal grow
+    struct growth growth; // of the tail pool
     struct journal *journal;
     uint64_t written_ns, durable_ns; // of the last durable group: when its write began, and ended
     void (*ready)(void *arg, int err);
@@ -525,5 +530,7 @@ int background_first_image(struct shard *s, const struct sl_uuid *life, struct s
 
 // pools.c. A pool for which there are no addresses stays NULL.
 void pools_create(struct shard *s);
+// Whether the tail pool is large enough for the partition's next batch. If not, append_on_room runs when it is.
+bool pools_admit(struct part *p, uint32_t bytes);
 
 #endif

@@ -153,6 +153,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
     const struct memory_plan plan = memory_plan_of(c);
     if (b->prefault)
         cache_budget_keep_dirty(prefault_budget(b->prefault), memory_plan_ring_memory(plan.cache_rings));
+    growth_budget_init(&b->growth, memory_plan_large_batches(&plan));
     struct shard_config sc = {
         .tail_pool_bytes = divide_recent(b, &plan, n),
         .tail_lender = &b->tail_lender,
@@ -162,6 +163,7 @@ static int shards_make(struct broker *b, void (*ready)(void *, int))
         .read_lender = &b->read_lender,
         .cache_budget = b->prefault ? prefault_budget(b->prefault) : NULL,
         .largest_batch = (uint32_t)cfg_int(c, CFG_SOCKET_REQUEST_MAX_BYTES), // none comes in a larger request
+        .growth = &b->growth,
         .growth_bytes = plan.growth / 2 / n,
         .prefault = b->prefault,
         .read_ahead = (uint32_t)cfg_int(c, CFG_SLUICE_READ_AHEAD_BYTES),

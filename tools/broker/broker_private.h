@@ -10,6 +10,7 @@
 #include "engine/base/log.h"
 #include "engine/coord/runtime/coord.h"
 #include "engine/repl/repl.h"
+#include "engine/log/segment/growth.h"
 #include "engine/base/lender.h"
 #include "engine/shard/health.h"
 #include "engine/shard/cpu_use.h"
@@ -100,8 +101,9 @@ struct broker {
     struct net_budget budget;
     struct lender request_memory;
     struct producer_budget producers;
-    struct lender tail_lender; // what the shards borrow for recent records
-    struct lender read_lender; // what the shards' read caches borrow
+    struct lender tail_lender;   // what the shards borrow for recent records
+    struct lender read_lender;   // what the shards' read caches borrow
+    struct growth_budget growth; // what both grow by for large batches
     struct cleaner_budget cleaner_budget;
     struct offload *cleaner_threads; // NULL: it has none
     struct sasl_realm *realms;

@@ -42,6 +42,7 @@ void cache_destroy(struct cache *c)
     struct list_node *n;
     if (!c)
         return;
+    growth_destroy(&c->growth);
     if (c->cfg.lender)
         lender_set_need(c->cfg.lender, &c->claim, LENDER_IDLE);
     struct cache_slot *slot = c->table;

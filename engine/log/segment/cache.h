@@ -27,16 +27,18 @@
 #include "engine/base/table.h"
 #include "engine/io/iosched.h"
 #include "engine/log/segment/extent.h"
+#include "engine/log/segment/growth.h"
 
 struct segment;
 struct log_env;
 
 struct cache_config {
-    struct buf_pool *pool; // its memory
-    struct lender *lender; // the pool's; may be NULL
-    uint64_t limit;        // bytes of its reserve; 0: the pool's limit
-    uint32_t extent_bytes; // a power of two from 4 KiB to 2 MiB; lowered for a small pool
-    uint32_t in_flight;    // reads at a time, at least 1
+    struct buf_pool *pool;        // its memory
+    struct lender *lender;        // the pool's; may be NULL
+    struct growth_budget *growth; // for batches that do not fit; may be NULL
+    uint64_t limit;               // bytes of its reserve; 0: the pool's limit
+    uint32_t extent_bytes;        // a power of two from 4 KiB to 2 MiB; lowered for a small pool
+    uint32_t in_flight;           // reads at a time, at least 1
 };
 
 struct cache_key {
@@ -100,6 +102,8 @@ struct cache {
     struct list_node classes[CACHE_CLASSES];
     struct list_node demand, ahead; // queues
     struct list_node all;
+    struct growth growth;
+    uint64_t own;               // bytes of its reserve without that growth
     uint64_t reserve, borrowed; // bytes
     uint64_t limit;             // the reserve, and all that it could have on loan when it last looked
     uint64_t fair_limit;        // the reserve and its share of the lender's, which the others give up for it
@@ -150,7 +154,7 @@ void cache_not_wanted(struct cache *c, const struct segment *s, uint32_t pos);
 void cache_forget(struct segment *s);
 // Evicts an entry that is neither held nor read ahead. Returns its bytes; 0: there is none.
 uint32_t cache_evict_used(struct cache *c);
-// Sees to it that a batch of `bytes` fits, which a reader has to get whole. False: so much is never allowed.
+// Sees to it that a batch of `bytes`, which a reader has to get whole, fits now or after a wait for memory. False: it never does.
 bool cache_allow(struct cache *c, uint32_t bytes);
 // Bytes that are free, or can be evicted or borrowed.
 uint64_t cache_room(struct cache *c);

@@ -2,7 +2,6 @@
 #include "engine/log/segment/cache_private.h"
 
 #include "engine/base/canary.h"
-#include "engine/base/log.h"
 #include "engine/base/time_units.h"
 #include "engine/log/segment/env.h"
 
@@ -29,6 +28,8 @@ static void update_limits(struct cache *c)
 {
     const struct lender *l = c->cfg.lender;
     struct buf_pool_stats pool;
+    uint64_t grown = growth_usable(&c->growth);
+    c->reserve = SL_MAX(c->own, grown ? (c->growth.base + grown) / 5 * 4 : 0);
     c->limit = c->fair_limit = c->reserve;
     if (!l)
         return;
@@ -122,19 +123,45 @@ uint8_t *cache_memory_take(struct cache *c, uint32_t bytes, enum cache_class las
     return NULL;
 }
 
+// ---- large batches ------------------------------------------------------------------------------------------------------
+// The pool is a quarter larger than the reserve that it has grown for, because its free pieces may be too small.
 bool cache_allow(struct cache *c, uint32_t bytes)
 {
     uint64_t need = (uint64_t)bytes + 4 * (uint64_t)c->cfg.extent_bytes;
+    uint64_t pool = (need / 4 + 1) * 5;
     note_use(c);
-    if (need <= c->fair_limit)
+    if (need <= c->fair_limit - c->reserve + c->own)
         return true;
-    if (!buf_pool_allow(c->cfg.pool, need + need / 4))
+    if (pool > c->growth.base + c->growth.most)
         return false;
-    sl_log(SL_INFO, "log", "a batch of %u bytes: the memory for reading grows for it", bytes);
-    c->reserve = need;
+    if (pool <= c->growth.base)
+        c->own = need;
+    else
+        (void)growth_admit(&c->growth, pool - c->growth.base, false); // without it cache_admit refuses
     update_limits(c);
     return true;
 }
+
+static void growth_changed(struct growth *g)
+{
+    struct cache *c = SL_CONTAINER_OF(g, struct cache, growth);
+    update_limits(c);
+    cache_memory_released(c);
+}
+
+static bool evict_for_growth(struct growth *g)
+{
+    return cache_evict(SL_CONTAINER_OF(g, struct cache, growth), CACHE_KEPT);
+}
+
+// What the pool borrows as it shrinks is returned like any loan.
+static bool watch_loan(struct growth *g)
+{
+    note_use(SL_CONTAINER_OF(g, struct cache, growth));
+    return true;
+}
+
+static const struct growth_owner GROWTH_OWNER = {growth_changed, evict_for_growth, watch_loan};
 
 // ---- readers that wait --------------------------------------------------------------------------------------------------
 uint64_t cache_room(struct cache *c)
@@ -241,7 +268,8 @@ void cache_memory_init(struct cache *c)
 {
     struct buf_pool_stats pool;
     buf_pool_get_stats(c->cfg.pool, &pool);
-    c->reserve = c->cfg.limit ? SL_MIN(c->cfg.limit, (uint64_t)pool.limit) : pool.limit;
+    c->own = c->cfg.limit ? SL_MIN(c->cfg.limit, (uint64_t)pool.limit) : pool.limit;
+    growth_init(&c->growth, &GROWTH_OWNER, c->cfg.growth, c->env, c->cfg.pool);
     list_init(&c->waiting);
     timer_init(&c->loan_check, check_loan);
     timer_init(&c->queue_check, serve_queue);

@@ -94,6 +94,13 @@ static uint32_t extent_size(const struct segment *s, uint32_t need)
     return cap;
 }
 
+void segment_unreserve(struct segment *s)
+{
+    for (struct extent *e; (e = last_extent(s)) && e->pos >= s->size;)
+        extent_leave(e);
+}
+
+// It takes all or nothing: two logs that each had a part of the memory for a large batch would wait for each other.
 bool segment_reserve(struct segment *s, struct buf_pool *pool, uint32_t bytes)
 {
     struct extent *last = last_extent(s);
@@ -105,8 +112,10 @@ bool segment_reserve(struct segment *s, struct buf_pool *pool, uint32_t bytes)
         // The largest piece that the pool has: blocks would do, but each is an iovec of a write of the direct path.
         while (!(e = extent_new(pool, s->file_id, end, cap)) && cap > EXTENT_MIN)
             cap /= 2;
-        if (!e)
+        if (!e) {
+            segment_unreserve(s);
             return false;
+        }
         e->seg = s;
         if (list_empty(&s->extents))
             s->mem_start = end;

@@ -165,6 +165,8 @@ int segment_allocate(struct segment *s, uint32_t want, uint32_t limit);
 // Loads the block that holds the end into memory when the end is inside a block.
 int segment_load_tail(struct segment *s, struct buf_pool *pool);
 bool segment_tail_in_memory(const struct segment *s);
+// Frees the extents that were reserved, and have no bytes.
+void segment_unreserve(struct segment *s);
 // Writes [flushed, upto) back, in whole blocks; the caller made sure that upto is durable in the journal. Bytes behind upto
 // are not handed over: a last block that is part-filled is written from a copy, padded with zeros, so that what is written
 // never changes under the write, and nothing that is not durable gets into the file.
