@@ -3,10 +3,12 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/path_sizes.h"
+#include "engine/base/point.h"
 #include "engine/log/segment/aside.h"
 #include "engine/log/format/removed_file.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/keep.h"
+#include "engine/log/move.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -222,15 +224,21 @@ int log_close_clean(struct log *l, bool bulk)
 
 // ---- deletion ---------------------------------------------------------------------------------------------------------------
 // <dir>/<topic>-<partition>.<uuid>-<what>, as upstream names it; the topic is cut so that the name is a name.
-void log_aside_path(const struct log *l, const struct sl_uuid *id, const char *what, char *out, size_t cap)
+static void aside_path(const char *path, const char *topic, int32_t partition, const struct sl_uuid *id,
+                       const char *what, char *out, size_t cap)
 {
     char parent[SL_DIR_BYTES], tail[96], uuid[32] = "unknown";
-    snprintf(parent, sizeof(parent), "%s", l->dir);
+    snprintf(parent, sizeof(parent), "%s", path);
     *strrchr(parent, '/') = 0;
     if (id)
         sl_uuid_to_text(id, uuid);
-    int n = snprintf(tail, sizeof(tail), "-%d.%s-%s", l->partition, uuid, what);
-    snprintf(out, cap, "%s/%.*s%s", parent, SL_NAME_MAX - n, l->topic, tail);
+    int n = snprintf(tail, sizeof(tail), "-%d.%s-%s", partition, uuid, what);
+    snprintf(out, cap, "%s/%.*s%s", parent, SL_NAME_MAX - n, topic, tail);
+}
+
+void log_aside_path(const struct log *l, const struct sl_uuid *id, const char *what, char *out, size_t cap)
+{
+    aside_path(l->dir, l->topic, l->partition, id, what, out, cap);
 }
 
 static int put_aside(struct log *l, char *gone, size_t cap)
@@ -252,18 +260,6 @@ static int put_in_trash(struct log *l, char *gone, size_t cap)
     return aside_delete(l->dir, gone);
 }
 
-void log_write_for_keeping(struct log *l)
-{
-    SL_ASSERT(log_is_claimed(l, LOG_OP_DELETE));
-    log_flush(l);
-    FIBER_AWAIT(&l->env->changed, reactor_now(l->env->r) + LOG_FENCE_WAIT_NS,
-                l->durable.offset >= l->appended.offset || l->env->failed);
-    int rc = log_write_back(l, true);
-    if (rc && !l->env->failed)
-        sl_log(SL_WARN, "log", "the last records of a deleted topic are not kept partition=%s-%d error=%s",
-               l->topic, l->partition, strerror(-rc));
-}
-
 static bool has_gaps(const struct log *l)
 {
     for (uint32_t i = 0; i < l->segments_n; i++) {
@@ -279,52 +275,97 @@ int64_t log_keeping_ms(const struct log *l)
     return SL_MAX(l->cfg.file_delete_delay_ms, l->cfg.topic_delete_delay_ms);
 }
 
-// Kafka loads these directories too, and takes the zeros of allocated space for damage.
-static int put_in_keeping(struct log *l, uint32_t partitions, bool leader, struct removed_file *f, char *gone,
-                          size_t cap)
+// Writes it, unless the directory has the same already.
+static int write_note(struct log *l, struct log_keeping *k)
 {
     char text[REMOVED_FILE_MAX], path[SL_PATH_BYTES];
     struct log_ends e;
+    log_get_ends(l, &e);
+    // A replica that has not led since its start has only the high watermark that was saved before a crash.
+    if (k->sole && !SL_CANARY(SOLE_WATERMARK_KEPT))
+        e.high_watermark = SL_MAX(e.high_watermark, e.durable_end);
+    const struct removed_file f = {.delay_ms = log_keeping_ms(l),
+                                   .partitions = k->partitions,
+                                   .log_start = e.log_start,
+                                   .local_start = e.local_start,
+                                   .high_watermark = e.high_watermark,
+                                   .log_end = e.appended_end,
+                                   .bytes = (int64_t)log_size_bytes(l),
+                                   .gaps = has_gaps(l),
+                                   .leader = k->leader || k->sole,
+                                   .cleanup = REMOVED_KNOWN | (l->cfg.deletes ? REMOVED_DELETES : 0) |
+                                              (l->cfg.compacted ? REMOVED_COMPACTS : 0),
+                                   .deleted_ms = k->is_noted ? k->note.deleted_ms
+                                                             : SL_MAX(reactor_wall_ms(l->env->r), INT64_C(0)),
+                                   .min_lag_ms = l->cfg.min_compaction_lag_ms,
+                                   .max_lag_ms = l->cfg.max_compaction_lag_ms,
+                                   .tombstone_ms = l->cfg.delete_retention_ms};
+    if (k->is_noted && !memcmp(&f, &k->note, sizeof(f)))
+        return 0;
+    snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
+    size_t n = removed_file_print(&f, text);
+    // An empty log is not worth two syncs.
+    int rc = f.bytes ? fio_write_file(path, text, n) : fio_put_file(path, text, n, false);
+    k->note = f;
+    k->is_noted = !rc;
+    return rc;
+}
+
+int log_write_for_keeping(struct log *l, struct log_keeping *k)
+{
+    SL_ASSERT(log_is_claimed(l, LOG_OP_DELETE));
+    log_flush(l);
+    FIBER_AWAIT(&l->env->changed, reactor_now(l->env->r) + LOG_FENCE_WAIT_NS,
+                l->durable.offset >= l->appended.offset || l->env->failed);
+    int rc = log_write_back(l, true);
+    if (l->env->failed)
+        return 0;
+    if (rc)
+        sl_log(SL_WARN, "log", "the last records of a deleted topic are not kept partition=%s-%d error=%s",
+               l->topic, l->partition, strerror(-rc));
+    return !SL_CANARY(KEPT_NOTED_LATE) && write_note(l, k) == -EIO ? -EIO : 0;
+}
+
+// Kafka loads these directories too, and takes the zeros of allocated space for damage. Truncating them writes the last block again,
+// so it has to follow the fence (S5).
+static int put_in_keeping(struct log *l, struct log_keeping *k, char *gone, size_t cap)
+{
     int rc = ahead_drop(l);
     for (uint32_t i = l->finished_n; i < l->segments_n && !rc; i++)
         if (l->segments[i]->name == SEG_NAMED &&
             (l->segments[i]->allocated != l->segments[i]->size || l->segments[i]->reuse.marked))
             rc = segment_cut(l->segments[i], true);
-    log_get_ends(l, &e);
-    *f = (struct removed_file){.delay_ms = log_keeping_ms(l),
-                               .partitions = partitions,
-                               .log_start = e.log_start,
-                               .local_start = e.local_start,
-                               .high_watermark = e.high_watermark,
-                               .log_end = e.appended_end,
-                               .bytes = (int64_t)log_size_bytes(l),
-                               .gaps = has_gaps(l),
-                               .leader = leader,
-                               .cleanup = REMOVED_KNOWN | (l->cfg.deletes ? REMOVED_DELETES : 0) |
-                                          (l->cfg.compacted ? REMOVED_COMPACTS : 0),
-                               .deleted_ms = SL_MAX(reactor_wall_ms(l->env->r), INT64_C(0)),
-                               .min_lag_ms = l->cfg.min_compaction_lag_ms,
-                               .max_lag_ms = l->cfg.max_compaction_lag_ms,
-                               .tombstone_ms = l->cfg.delete_retention_ms};
-    snprintf(path, sizeof(path), "%s/" DELETED_FILE, l->dir);
-    size_t n = removed_file_print(f, text);
-    if (!rc) // an empty log is not worth two syncs
-        rc = f->bytes ? fio_write_file(path, text, n) : fio_put_file(path, text, n, false);
+    rc = rc ? rc : write_note(l, k);
     free_aside_path(l, &l->topic_id, "delete", gone, cap);
     return rc ? rc : aside_move(l->dir, gone);
 }
 
+int log_finish_keeping(const char *path, const char *topic, const struct sl_uuid *topic_id, int32_t partition)
+{
+    char note[SL_PATH_BYTES], gone[SL_PATH_BYTES];
+    snprintf(note, sizeof(note), "%.*s/" DELETED_FILE, SL_DIR_BYTES, path);
+    int rc = fio_stat(note, &(struct io_stat){0});
+    if (rc)
+        return rc == -ENOENT || rc == -ENOTDIR ? 0 : rc;
+    aside_path(path, topic, partition, topic_id, "delete", gone, sizeof(gone));
+    rc = aside_move(path, gone);
+    if (!rc)
+        rc = fio_sync_parent(gone);
+    else if (rc != -EIO) // an earlier copy has that name, or there is no space for it
+        rc = log_discard_copy(NULL, path);
+    return rc ? rc : 1;
+}
+
 enum dir_fate { DIR_GOES, DIR_WAITS, DIR_STAYS };
 
-static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bool leader)
+static int delete_log(struct log *l, enum dir_fate fate, struct log_keeping *k)
 {
     char gone[SL_PATH_BYTES];
-    struct removed_file note;
     drain(l, LOG_OP_DELETE);
     fiber_lock(&l->io_lock);
     int rc = log_fence_all(l);
-    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, partitions, leader, &note, gone, sizeof(gone))) &&
-        rc != -EIO) {
+    SL_POINT("deletion-fenced");
+    if (!rc && fate == DIR_WAITS && (rc = put_in_keeping(l, k, gone, sizeof(gone))) && rc != -EIO) {
         sl_log(SL_WARN, "log", "the files of a deleted topic are not kept partition=%s-%d error=%s", l->topic,
                l->partition, strerror(-rc));
         fate = DIR_GOES;
@@ -344,7 +385,7 @@ static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bo
     if (!rc && fate == DIR_GOES)
         trash_add_dir(l->env, gone);
     if (!rc && fate == DIR_WAITS)
-        trash_keep_dir(l->env, gone, &note);
+        trash_keep_dir(l->env, gone, &k->note);
     log_mark_written(l, l->dirty.bytes);
     fiber_unlock(&l->io_lock);
     return rc;
@@ -352,10 +393,10 @@ static int delete_log(struct log *l, enum dir_fate fate, uint32_t partitions, bo
 
 int log_delete(struct log *l, bool stray)
 {
-    return delete_log(l, stray ? DIR_STAYS : DIR_GOES, 0, false);
+    return delete_log(l, stray ? DIR_STAYS : DIR_GOES, NULL);
 }
 
-int log_delete_keeping(struct log *l, uint32_t partitions, bool leader)
+int log_delete_keeping(struct log *l, struct log_keeping *k)
 {
-    return delete_log(l, DIR_WAITS, partitions, leader);
+    return delete_log(l, DIR_WAITS, k);
 }

@@ -193,6 +193,7 @@ static void drop_in_shard(struct meta_drop *run, uint32_t shard, const struct sl
                                  .stray = stray,
                                  .topic_deleted = run->topic_deleted,
                                  .topic_partitions = run->topic_partitions,
+                                 .sole = run->sole,
                                  .owner = &run->w};
     q->error = error;
     q->next = run->all;

@@ -384,7 +384,7 @@ struct meta_drop {
     struct drop_req *all;
     // As in struct shard_delete.
     uint32_t spared;
-    bool topic_deleted;
+    bool topic_deleted, sole;
     uint32_t topic_partitions;
 };
 // Sends one request to each shard that owns some of the partitions. `stray`: as in struct shard_delete.

@@ -103,7 +103,11 @@ static int create_missing(struct open_all *w)
     struct bulk bulk;
     bulk_begin(&bulk, s->store, w->missing_n, s->cfg.bulk_logs);
     while (!w->rc && (w->next < w->missing_n || w->synced < w->made_n)) {
-        w->in_bulk = bulk.on && (s->cfg.bulk_logs == BULK_ALWAYS || !rounds_meet_commits(&s->env));
+        if (rounds_meet_commits(&s->env))
+            w->in_bulk = s->cfg.bulk_logs == BULK_ALWAYS && bulk_enter(&bulk, BULK_NO_PROBE);
+        else
+            w->in_bulk =
+                (bulk.entered || w->next < w->missing_n) && shard_enter_bulk(s, &bulk, BULK_PROBE_OR_END);
         if (!w->in_bulk && w->synced < w->made_n)
             rounds_run(&rounds, &s->env, w->made_n - w->synced, sync_next);
         else if (w->next < w->missing_n)
@@ -145,6 +149,7 @@ static void open_fiber(void *arg)
     struct log **made = malloc((o->n + 1) * sizeof(*made));
     fiber_lock(&s->row->manage);
     int rc = s->env.failed ? s->env.failed : made ? open_all(s, o, made, &n) : -ENOMEM;
+    rc = rc ? rc : shard_failure(s);
     bool fails = fails_directory(s, rc);
     for (uint32_t i = 0; i < n; i++) {
         if (rc || shard_find(s, &o->topic_id, log_partition(made[i]))) {
@@ -264,23 +269,23 @@ static int delete_one(struct part *p, const struct shard_delete *d, bool stray)
         return 0;
     log_claim(p->log, LOG_OP_DELETE);
     bool keeps = keeps_files(p, d);
-    bool leader = !p->replica || (replica_leads(p) && !part_owner(p)->suspended);
-    if (keeps)
-        log_write_for_keeping(p->log);
+    struct log_keeping keeping = {.partitions = d->topic_partitions,
+                                  .sole = d->sole,
+                                  .leader = !p->replica || (replica_leads(p) && !part_owner(p)->suspended)};
+    if (keeps && log_write_for_keeping(p->log, &keeping) && !p->s->env.failed)
+        background_fail(p->s, "deleting partitions", -EIO);
     if (stray)
         mark_stray(p);
     if (log_acquire(p->log, LOG_OP_DELETE, UINT64_MAX))
         return 0;
     if (p->replica)
         replica_close(p);
-    if (p->replica && p->s->journal)
+    if ((p->replica || keeps) && p->s->journal)
         log_void(p->log);
     part_close(p);
     // The table has one reference, and so has every append, read and query in flight.
     FIBER_AWAIT(part_changed(p), UINT64_MAX, p->refs == 1);
-    int rc = keeps           ? log_delete_keeping(p->log, d->topic_partitions, leader)
-             : p->s->journal ? log_delete(p->log, stray)
-                             : 0;
+    int rc = keeps ? log_delete_keeping(p->log, &keeping) : p->s->journal ? log_delete(p->log, stray) : 0;
     if (rc == -EIO && !p->s->env.failed)
         background_fail(p->s, "deleting partitions", rc);
     upkeep_trash_later(p->s);

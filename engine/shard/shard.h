@@ -414,6 +414,7 @@ struct shard_delete {
     // The topic itself is deleted, not only these replicas, so their files stay for file.delete.delay.ms.
     bool topic_deleted;
     uint32_t topic_partitions; // how many it had; 0: unknown
+    bool sole;                 // these partitions had no other replica
     int16_t error;
     void *owner;
     struct asker from;

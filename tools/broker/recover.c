@@ -62,6 +62,8 @@ int recover_check_journals(struct recovery *run, const struct job *j, uint32_t d
 // ---- one partition --------------------------------------------------------------------------------------------------------
 void recover_leave_offline(struct recovery *run, const struct job *j, uint32_t dir)
 {
+    if (j->deleted)
+        return;
     run->offline++;
     meta_found(run->b->meta, j->topic, j->partition, dir);
 }
@@ -75,10 +77,20 @@ static int fail_one(struct recovery *run, const struct job *j, uint32_t dir, int
     return dir_give_up(run->b, dir, rc, why);
 }
 
+int recover_leave_deleted(struct recovery *run, const struct job *j, uint32_t dir, int rc, const char *err)
+{
+    char path[SL_PATH_BYTES];
+    sl_log(SL_WARN, "broker", "a directory of a deleted topic stays until you remove it path=%s: %s",
+           job_path(run, j, (int)dir, "", path), err[0] ? err : strerror(-rc));
+    return rc == -EIO ? fail_one(run, j, dir, rc, err) : 0;
+}
+
 // The journal describes bytes that are missing, damaged or unreadable (S2, S5).
 static int refuse_one(struct recovery *run, const struct job *j, uint32_t dir, int rc, const char *err)
 {
     char path[SL_PATH_BYTES];
+    if (j->deleted)
+        return recover_leave_deleted(run, j, dir, rc, err);
     struct log_expected e = judge_expected(run, j, (int)dir);
     if (rc == -EUCLEAN && e.by_journal)
         (void)judge_files(run, j, run->mode, &e, (int)dir, true);
@@ -104,6 +116,8 @@ static struct start_log log_in(const struct recovery *run, const struct job *j, 
 
 static int recovered(struct recovery *run, struct job *j, uint32_t dir, struct log *l)
 {
+    if (j->deleted) // the metadata has no place for it
+        return 0;
     int rc = judge_recovered(run, j, dir, l);
     if (rc)
         return fail_one(run, j, dir, rc, "");

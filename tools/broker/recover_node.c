@@ -3,7 +3,9 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
+#include "engine/log/keep.h"
 #include "engine/log/move.h"
+#include "engine/log/segment/aside.h"
 #include "engine/meta/node/node.h"
 #include "engine/meta/node/stored_topics.h"
 #include "engine/meta/node/strays.h"
@@ -255,12 +257,32 @@ static int judge_marked(struct recovery *run, struct job *j, uint32_t dir)
     return rc < 0 ? dir_give_up(run->b, dir, rc, strerror(-rc)) : 0;
 }
 
+// Recovery would make an empty log of a deleted topic's, too, if a crash came between its fence and its new name.
+static int finish_keeping(struct recovery *run, struct job *j, uint32_t dir)
+{
+    char path[SL_PATH_BYTES];
+    const struct bdir *d = &run->b->dirs[dir];
+    const struct store_log *sl =
+        j->found && dir_up(d) ? store_find_log(d->store, &j->topic->id, j->partition) : NULL;
+    if (!sl || !sl->deleted)
+        return 0;
+    // A log that is being set aside may have the note of a deletion that an operator has undone.
+    int rc = aside_is_kept(job_path(run, j, (int)dir, "", path));
+    if (rc > 0)
+        return 0;
+    rc = rc ? rc : log_finish_keeping(path, j->topic->name, &j->topic->id, j->partition);
+    if (rc > 0)
+        j->found = 0;
+    return rc < 0 ? dir_give_up(run->b, dir, rc, strerror(-rc)) : 0;
+}
+
 static int recover_one(struct recovery *run, struct job *j)
 {
     struct broker *b = run->b;
     struct log_config lc;
     uint32_t dir = (uint32_t)__builtin_ctz(j->found); // each copy has its own job
     int rc = judge_marked(run, j, dir);
+    rc = rc ? rc : finish_keeping(run, j, dir);
     bool exists = j->found && dir_up(&b->dirs[dir]);
     if (!rc && exists)
         rc = recover_check_journals(run, j, dir, -1);

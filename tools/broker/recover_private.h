@@ -19,6 +19,7 @@ struct job {
     uint32_t twins;        // bits: those whose copy has a job of its own
     uint32_t origins;      // bits: those that it may have been moved from by hand
     struct log *log;       // once it is recovered
+    bool deleted;          // standalone: it is a copy of a topic whose deletion is unfinished
     bool marked;           // by a move, in a cluster
     bool noted;            // it has no id, and its loss is noted under that of the last topic with its name
     int waits_in;          // 1 + the directory for whose journal it waits; 0: it does not
@@ -60,6 +61,8 @@ int recover_in(struct recovery *run, struct job *j, uint32_t dir, const struct l
 // `e`: of the log that was there before, if any.
 int recover_create_in(struct recovery *run, const struct job *j, uint32_t dir, const struct log_config *lc,
                       const struct log_expected *e);
+// For a `deleted` job that has failed. Its directory stays, and only an I/O error affects the start (S8). `err` may be empty.
+int recover_leave_deleted(struct recovery *run, const struct job *j, uint32_t dir, int rc, const char *err);
 // The partition stays offline, and the metadata learns its directory so that it is not created elsewhere.
 void recover_leave_offline(struct recovery *run, const struct job *j, uint32_t dir);
 

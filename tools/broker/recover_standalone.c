@@ -4,8 +4,11 @@
 #include "tools/broker/recover_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/must.h"
 #include "engine/log/journal/replay.h"
+#include "engine/log/keep.h"
 #include "engine/log/move.h"
+#include "engine/meta/standalone/deletions.h"
 #include "engine/meta/standalone/survey.h"
 
 #include <errno.h>
@@ -15,8 +18,30 @@
 struct survey {
     struct recovery *run;
     uint32_t dir;
+    uint32_t live; // jobs of the metadata's partitions, which come first
     bool has_partitions;
+    uint32_t unknown; // directories of no topic
+    char first_unknown[SL_NAME_MAX + 1];
 };
+
+static void on_other_topic(struct survey *s, const struct io_dirent *e, size_t len, int32_t partition)
+{
+    struct recovery *run = s->run;
+    const struct meta_topic *t = meta_unfinished_deletion(run->b->meta, e->name, len);
+    if (!t || (uint32_t)partition >= t->partitions_n || SL_CANARY(DELETION_NOT_FINISHED)) {
+        if (!s->unknown++)
+            snprintf(s->first_unknown, sizeof(s->first_unknown), "%s", e->name);
+        return;
+    }
+    MUST_ROOM(run->jobs, run->n, run->cap);
+    run->jobs[run->n++] = (struct job){.topic = t,
+                                       .partition = partition,
+                                       .due = true,
+                                       .deleted = true,
+                                       .found = 1u << s->dir,
+                                       .linked = (uint32_t)e->is_link << s->dir};
+    run->here++;
+}
 
 static int on_dirent(void *arg, const struct io_dirent *e)
 {
@@ -26,12 +51,13 @@ static int on_dirent(void *arg, const struct io_dirent *e)
     int32_t n = meta_parse_partition_dir(e, &len);
     const struct meta_topic *t = n < 0 ? NULL : meta_find_topic(img, e->name, len);
     s->has_partitions |= n >= 0;
+    if (!t && n >= 0)
+        on_other_topic(s, e, len, n);
     if (!t || (uint32_t)n >= t->partitions_n)
         return 0;
     // The jobs are sorted by name, like the topics.
     struct job *jobs = s->run->jobs;
-    struct job *j =
-        jobs + SL_LOWER_BOUND(uint32_t, i, s->run->n, strcmp(jobs[i].topic->name, t->name) < 0) + n;
+    struct job *j = jobs + SL_LOWER_BOUND(uint32_t, i, s->live, strcmp(jobs[i].topic->name, t->name) < 0) + n;
     SL_ASSERT(!strcmp(j->topic->name, t->name) && j->partition == n);
     j->found |= 1u << s->dir;
     j->linked |= e->is_link ? 1u << s->dir : 0;
@@ -48,9 +74,10 @@ static int refuse_without_metadata(struct broker *b, uint32_t dir)
 static int survey_dirs(struct recovery *run)
 {
     struct broker *b = run->b;
+    const uint32_t live = run->n;
     int rc = 0;
     for (uint32_t i = 0; i < b->dirs_n && !rc; i++) {
-        struct survey s = {.run = run, .dir = i};
+        struct survey s = {.run = run, .dir = i, .live = live};
         if (!b->dirs[i].data || !dir_up(&b->dirs[i]))
             continue;
         rc = fio_listdir(b->dirs[i].path, on_dirent, &s);
@@ -59,6 +86,11 @@ static int survey_dirs(struct recovery *run)
         else if (s.has_partitions && meta_boot_image(b->meta)->offset < 0 &&
                  !SL_CANARY(EMPTY_METADATA_SERVES))
             rc = refuse_without_metadata(b, i);
+        else if (s.unknown)
+            sl_log(
+                SL_WARN, "broker",
+                "directories belong to no topic, and stay until you remove them dir=%s count=%u example=%s",
+                b->dirs[i].path, s.unknown, s.first_unknown);
     }
     return rc;
 }
@@ -303,10 +335,37 @@ static int recover_absent(struct recovery *run, struct job *j, const struct log_
     return recover_create_in(run, j, (uint32_t)dir, lc, &e);
 }
 
+// A log that the deletion had not reached is recovered, so that its files get the journal's records, and meta_begin deletes it. A note
+// counts only if the journal has no records: it may be from an earlier deletion. A log with a fence and no note was not to be kept (S3).
+static int recover_deleted(struct recovery *run, struct job *j)
+{
+    char path[SL_PATH_BYTES];
+    struct broker *b = run->b;
+    struct log_config lc;
+    int dir = __builtin_ctz(j->found), rc = identify(run, j);
+    if (rc || !j->own)
+        return rc;
+    SL_LOG_EVERY(1000, SL_INFO, "broker", "an interrupted deletion is finished topic=%s", j->topic->name);
+    const struct store_log *sl = store_find_log(b->dirs[dir].store, &j->topic->id, j->partition);
+    meta_log_config(meta_boot_image(b->meta)->config, j->topic, j->partition, &lc);
+    bool keeps = !(sl && sl->deleted) && SL_MAX(lc.file_delete_delay_ms, lc.topic_delete_delay_ms) > 0;
+    job_path(run, j, dir, "", path);
+    if (!sl || sl->deleted)
+        rc = log_finish_keeping(path, j->topic->name, &j->topic->id, j->partition);
+    if (!rc && keeps) {
+        rc = recover_in(run, j, (uint32_t)dir, &lc);
+        return rc == -ENOENT ? 0 : rc;
+    }
+    rc = rc ? rc : log_discard_copy(NULL, path);
+    return rc < 0 ? recover_leave_deleted(run, j, (uint32_t)dir, rc, "") : 0;
+}
+
 static int recover_one(struct recovery *run, struct job *j)
 {
     struct broker *b = run->b;
     struct log_config lc;
+    if (j->deleted)
+        return recover_deleted(run, j);
     int dir = -1, rc = identify(run, j), named = assigned_dir(b, j);
     bool given_up = named < 0 && is_stored(run, j, DOUBT_GIVE_UP);
     j->origins = named < 0 ? 0 : 1u << named;
@@ -331,7 +390,8 @@ static int list_jobs(struct recovery *run)
     uint32_t n = 0;
     for (uint32_t i = 0; i < img->topics_n; i++)
         n += img->topics[i]->partitions_n;
-    run->jobs = calloc(n + 1, sizeof(*run->jobs));
+    run->cap = n + 1;
+    run->jobs = calloc(run->cap, sizeof(*run->jobs));
     if (!run->jobs)
         return boot_fail(run->b, -ENOMEM, "out of memory for recovery");
     for (uint32_t i = 0; i < img->topics_n; i++) {

@@ -81,6 +81,9 @@ static const struct cli_option TRIM[] = {
 static const struct cli_option RESTORE[] = {
     {"replicas", 'r', "N",
      "Replication factor of a new topic (default: the broker's default.replication.factor)", CLI_WORD},
+    {"above-watermark", 0, NULL,
+     "Also copy the records above the saved high watermark, of which some may not have been acknowledged",
+     CLI_WORD},
     COPY_OPTIONS,
     END};
 static const struct cli_option PRODUCE[] = {

@@ -125,6 +125,15 @@ bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out)
     return true;
 }
 
+void deleted_log_take_all(struct cli *c, struct deleted_log *l)
+{
+    if (l->note.high_watermark == l->note.log_end)
+        return;
+    cli_note(c, "partition %d: offsets %lld to %lld lay above the high watermark, and are copied too",
+             l->partition, (long long)l->note.high_watermark, (long long)l->note.log_end - 1);
+    l->note.high_watermark = l->note.log_end;
+}
+
 // ---- transactions ---------------------------------------------------------------------------------------------------------
 enum outcome { OUTCOME_OPEN, OUTCOME_COMMITTED, OUTCOME_ABORTED, OUTCOME_UNKNOWN, OUTCOMES };
 
@@ -408,7 +417,8 @@ static void say_bounds(struct cli *c, const struct deleted_log *l)
                  (long long)note->log_start);
     missing(c, l, note->log_start, note->local_start, "they were only in the remote store");
     missing(c, l, note->high_watermark, note->log_end,
-            "they lay above this replica's high watermark; the leader's directory may have more");
+            "they lay above this replica's high watermark; the leader's directory may have more, and "
+            "--above-watermark copies them");
 }
 
 static struct deleted_counts read_log(struct cli *c, const struct deleted_log *l, deleted_take_fn take,

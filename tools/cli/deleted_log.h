@@ -25,6 +25,9 @@ bool deleted_log_open(struct cli *c, const char *dir, struct deleted_log *out);
 // Whether the directory is named after that topic.
 bool deleted_log_is_of(const struct deleted_log *l, const char *topic);
 
+// From now on the records above its high watermark count as committed. Names their offsets. `l` may be zeroed.
+void deleted_log_take_all(struct cli *c, struct deleted_log *l);
+
 // The offset behind the last one that may have been committed.
 static inline int64_t deleted_log_end(const struct deleted_log *l)
 {

@@ -138,6 +138,8 @@ void history_begin_snapshot(struct node *n, int64_t end)
 {
     history_end_snapshot(n);
     n->history.snapshot_end = end;
+    for (struct held *h = n->held; h; h = h->hh.next)
+        reconcile_note_last(n, h);
 }
 
 void history_end_snapshot(struct node *n)

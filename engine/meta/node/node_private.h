@@ -64,6 +64,7 @@ struct held_part {
     bool fresh : 1;       // the log was created for the reassignment that is under way
     bool lost_its_id : 1; // a stray that has no topic id may be its log
     bool own_history : 1; // the log is known not to be a stale copy
+    bool sole : 1;        // reconcile_note_last found no other replica
 };
 // The logs of a topic on this broker's disks.
 struct held {
@@ -71,6 +72,7 @@ struct held {
     struct sl_uuid id;
     struct held_part *parts; // by partition
     uint32_t parts_n;
+    uint32_t partitions;     // of the topic, as reconcile_note_last found it; 0: unknown
     bool removed;            // a record has said so, or history.c
     bool created, witnessed; // history.c has met its TopicRecord, and a later report
     bool inherited;          // no record has named it since the last connection to a controller
@@ -285,6 +287,8 @@ struct held *held_find(const struct node *n, const struct sl_uuid *id); // NULL:
 struct held_part *reconcile_find(const struct node *n, const struct sl_uuid *topic,
                                  uint32_t partition);                     // NULL: no log
 struct held *reconcile_topic(struct node *n, const struct meta_topic *t); // with all its partitions
+// Before the state forgets the topic, which no image may have had: notes what a deletion of its logs needs.
+void reconcile_note_last(struct node *n, struct held *h);
 bool reconcile_is_ours(const struct node *n, const struct meta_topic *t,
                        uint32_t partition); // `t` may be NULL
 

@@ -75,11 +75,25 @@ void node_note_gap(struct meta *m, const struct meta_topic *t, int32_t partition
         (uint8_t)(PLACE_FIRST_DIR + dir);
 }
 
+void reconcile_note_last(struct node *n, struct held *h)
+{
+    const struct topic_state *s = state_find_id(n->m, &h->id);
+    if (!s)
+        return;
+    h->partitions = s->draft ? s->draft->parts_n : s->frozen->partitions_n;
+    for (uint32_t i = 0; i < SL_MIN(h->parts_n, h->partitions); i++) {
+        const struct meta_partition *p = s->draft ? &s->draft->parts[i].p : &s->frozen->partitions[i];
+        h->parts[i].sole = p->replicas_n == 1 && p->replicas[0] == n->m->id.node_id;
+    }
+}
+
 void node_topic_removed(struct meta *m, const struct sl_uuid *topic)
 {
     struct held *h = held_find(m->node, topic);
-    if (h)
-        h->removed = true;
+    if (!h)
+        return;
+    h->removed = true;
+    reconcile_note_last(m->node, h);
 }
 
 bool reconcile_is_ours(const struct node *n, const struct meta_topic *t, uint32_t partition)
@@ -96,14 +110,14 @@ static void count_logs(const struct node *n, struct placing *pl)
 }
 
 // ---- logs that go -----------------------------------------------------------------------------------------
-// Returns whether it sets a log aside.
+// Removes those whose `sole` is that of `run`. Returns whether it sets a log aside.
 static bool remove_of_topic(struct node *n, struct meta_drop *run, struct held *h, const struct meta_topic *t)
 {
     uint32_t count = 0;
     bool stray = t ? h->parts_n > t->partitions_n || h->unproven : !h->removed;
     int32_t *ids = must(calloc(h->parts_n + 1, sizeof(*ids)));
     for (uint32_t i = 0; i < h->parts_n; i++) {
-        if (reconcile_is_ours(n, t, i))
+        if (reconcile_is_ours(n, t, i) || h->parts[i].sole != run->sole)
             continue;
         bool found = h->parts[i].copies != 0;
         identity_forget(n, &h->parts[i]);
@@ -144,10 +158,12 @@ static void remove_logs(struct node *n, const struct meta_image *was, const stru
         h->caught_up = false;
         if (!h->unsettled)
             continue;
-        const struct meta_topic *last = meta_find_topic_id(was, &h->id);
         run.topic_deleted = !t;
-        run.topic_partitions = last ? last->partitions_n : 0;
-        sets_aside |= remove_of_topic(n, &run, h, t);
+        run.topic_partitions = h->partitions;
+        for (int sole = 0; sole < 2; sole++) {
+            run.sole = sole;
+            sets_aside |= remove_of_topic(n, &run, h, t);
+        }
     }
     meta_drop_wait(&run);
     n->strays.changed |= sets_aside;

@@ -274,6 +274,7 @@ static int begin(struct meta *m, char *err, size_t cap)
     if (m->kraft_version < 0)
         m->kraft_version = fresh && !m->has_bootstrap;
     warn_of_others(m);
+    deletions_finish(m);
     uint64_t since = reactor_now(m->r);
     int rc;
     do

@@ -242,6 +242,7 @@ static int apply_batch(struct meta_survey *s, const uint8_t *p, const struct bat
         return 0; // bootstrap records
     if (from >= 0 && b->base_offset > from)
         drop_transaction(x->m);
+    deletions_forget(x->m);
     x->m->standalone->snapshot_bytes += from >= 0 ? b->size : 0;
     return replay_batch(x->m, p, b, from, s->gaps > 0, x->err, x->cap);
 }
@@ -274,6 +275,7 @@ static int load(struct meta *m, struct log_env *env, char *err, size_t cap)
                "lost metadata was given up: check topics, settings, ACLs, users and quotas dir=%s", m->dir);
         m->next_offset = SL_MAX(s->end, s->committed) + 1; // no other snapshot has this name
         drop_transaction(m);
+        deletions_forget(m); // every directory becomes a topic again
         rc = give_up_complete(m, err, cap);
     }
     if (!rc)
@@ -287,6 +289,7 @@ static int load(struct meta *m, struct log_env *env, char *err, size_t cap)
         rc = give_up_end(m);
     if (rc)
         return err[0] ? rc : sl_fail(err, cap, rc, "%s/%s-0: %s", m->dir, META_TOPIC_NAME, strerror(-rc));
+    deletions_resolve(m);
     log_get_ends(m->standalone->log, &e);
     SL_ASSERT(e.appended_end == m->next_offset);
     m->epoch = SL_MAX(m->epoch, e.leader_epoch) + 1; // every start of the broker is an election

@@ -119,6 +119,12 @@ static meta_task *next_task(const struct meta *m, bool idle)
     return idle && s->trim_due ? meta_trim : NULL;
 }
 
+static void after_task(struct meta *m)
+{
+    deletions_mark_end(m);
+    snapshot_maybe(m);
+}
+
 static void stopping(struct meta *m)
 {
     timer_cancel(m->r, &m->standalone->reopen);
@@ -143,6 +149,7 @@ static void destroy(struct meta *m)
     struct standalone *s = m->standalone;
     if (s->log)
         log_destroy(s->log);
+    deletions_forget(m);
     free(s->unopened);
     free(s->found);
     free(s);
@@ -156,9 +163,10 @@ static const struct meta_backend BACKEND = {
     .clean_epoch = clean_epoch,
     .destroy = destroy,
     .next_task = next_task,
-    .after_task = snapshot_maybe,
+    .after_task = after_task,
     .append = append,
     .reconcile = meta_configure_topics,
+    .topic_removed = deletions_note,
     .assign_dir = dirs_assign,
     .place = dirs_add_choice,
     .open_topic = meta_open_topic,

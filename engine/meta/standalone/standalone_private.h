@@ -15,8 +15,10 @@ struct found_part {
 
 struct standalone {
     struct meta *m;
-    struct log *log;     // the metadata log, until meta_load hands it over
-    struct log *adopted; // the same from then on: it belongs to a shard of this reactor
+    struct log *log;            // the metadata log, until meta_load hands it over
+    struct log *adopted;        // the same from then on: it belongs to a shard of this reactor
+    struct deletion *deletions; // deletions.c: a list, until the start has finished them
+    bool has_deleted;           // a request has, and no record shows yet that it has ended
     // reopen.c
     struct sl_uuid *unopened; // topics with partitions that could not be opened yet
     uint32_t unopened_n, unopened_cap;
@@ -52,6 +54,13 @@ int meta_restore_dir(const struct meta *m); // the log's directory and partition
 int give_up_complete(struct meta *m, char *err, size_t cap);
 int give_up_end(const struct meta *m); // a later loss needs a new decision
 int snapshot_store(struct meta *m);    // write_snapshot.c: the file alone, of m->image
+
+// ---- deletions.c, in this order
+void deletions_note(struct meta *m, const struct sl_uuid *topic); // a record is about to remove it
+void deletions_forget(struct meta *m);                            // those that were noted had ended
+void deletions_resolve(struct meta *m);                           // their settings, once the state is frozen
+void deletions_finish(struct meta *m);                            // Fiber. The shards serve
+void deletions_mark_end(struct meta *m);                          // the worker's fiber, after each request
 
 // ---- begin.c
 int standalone_begin(struct meta *m, char *err, size_t cap);

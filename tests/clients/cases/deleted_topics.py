@@ -5,6 +5,7 @@ import json
 import os
 import re
 import shutil
+import subprocess
 
 from cases.cli import Cli
 from cases.tiered_tools import tier
@@ -115,6 +116,9 @@ def losses(ctx, broker, cli):
     stale, follower = replica(ctx, kept, "stale", leader=0, high_watermark=2), replica(ctx, kept, "follower", leader=0)
     check("end at offset 7 is unverified" in restore(cli, "followers", [stale, follower], 1)[1], "a follower's end passes for the leader's")
     same([(4, 1, 0)], restore(cli, "verified", [stale, gapped, follower], 0)[0], "records up to the leader's end")
+    check("2 to 6 are missing" in restore(cli, "stale", [stale], 1)[1], "records above the high watermark are left out silently")
+    short = replica(ctx, stale, "short", log_end=2)
+    same([(4, 1, 0)], restore(cli, "above", [short, stale], 1, "--above-watermark")[0], "records up to the end of the log")
     trimmed = replica(ctx, stale, "trimmed", log_start=2, local_start=2)
     same([(2, 1, 0)], restore(cli, "trimmed", [kept, trimmed], 0)[0], "records above the highest log start")
     (kept / "sluice.removed").unlink()
@@ -296,6 +300,29 @@ def own_delay(ctx):
     broker.stop()
 
 
+def killed_meanwhile(ctx):
+    """The next start finishes the deletion, with the records that only the journal had. It leaves other directories alone."""
+    broker = ctx.broker(CONFIG, "killed")
+    cli, partitions = Cli(ctx, broker.bootstrap), 200
+    cli.run("topic", "create", "wide", "-p", partitions)
+    with wire.Connection(broker.host, broker.port) as c:
+        for partition in range(partitions):
+            same(0, c.produce("wide", partition, batch.encode([b"a", b"b"])).error, "error of Produce")
+    unknown = shutil.copytree(broker.data / "wide-0", broker.data / "unknown-0")
+    command = [cli.program, "topic", "delete", "wide", "--yes", "-b", broker.bootstrap]
+    with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as deleting:
+        while deleting.poll() is None and not any(name.endswith("-delete") for name in os.listdir(broker.data)):
+            pass
+        broker.kill()
+        deleting.kill()
+    broker.start()
+    dirs = list(broker.data.glob("wide-*"))
+    same([], [d.name for d in dirs if not d.name.endswith("-delete")], "directories that stay")
+    same([(2, 0, 0)] * partitions, restore(cli, "wide", dirs, 0)[0], "records")
+    check(unknown.exists() and "count=1 example=unknown-0" in broker.log_path.read_text(), "an unknown directory is gone, or not named")
+    broker.stop()
+
+
 def no_advice(ctx, kafka):
     """Kafka would not start beside rescue/."""
     cli = Cli(ctx, kafka.bootstrap)
@@ -340,7 +367,7 @@ def run(ctx):
         for test in (kept_bytes, committed_records, losses, remote_records, delay_ends, cleanup_policy):
             ctx.results.run(f"deleted_topics/{test.__name__}", lambda test=test: test(ctx, broker, cli), ctx.logs)
         broker.stop()
-    for alone in (own_delay, remote_rescue, *[short_space] * ctx.long):
+    for alone in (own_delay, killed_meanwhile, remote_rescue, *[short_space] * ctx.long):
         ctx.results.run(f"deleted_topics/{alone.__name__}", lambda alone=alone: alone(ctx), ctx.logs)
     if ctx.long:
         ctx.results.run("deleted_topics/handover", lambda: handover(ctx), ctx.logs)

@@ -47,6 +47,23 @@ def groups_of_all_nodes(ctx):
     c.same_replicas("t")
 
 
+def only_replica_was_down(ctx):
+    """Its start finds a high watermark from before its last records."""
+    c = three(ctx, CONFIG)
+    node = next(n for n in c.brokers if n is not c.active())
+    cli = Cli(ctx, next(n for n in c.brokers if n is not node).bootstrap)
+    c.create("t", replicas=[node])
+    for i in range(20):
+        c.write("t", b"%d" % i)
+    node.kill()
+    cli.run("topic", "delete", "t", "--yes")
+    node.start()
+    c.until(lambda: list(node.data.glob("t-0.*-delete/*.log")), "the partition's files")
+    cli.run("topic", "restore", "t", *node.data.glob("t-0.*-delete"), "--yes")
+    same(20, len(records(cli, "t")), "records")
+    c.stop()
+
+
 def under_kafkas_controller(ctx):
     c = Cluster(ctx, CONFIG)
     c.add(CONTROLLER, "kafka")
@@ -63,5 +80,5 @@ def under_kafkas_controller(ctx):
     c.stop()
 
 
-CASES = [groups_of_all_nodes]
+CASES = [groups_of_all_nodes, only_replica_was_down]
 LONG = [under_kafkas_controller]

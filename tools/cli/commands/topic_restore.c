@@ -40,7 +40,9 @@ static bool is_better(const struct deleted_log *a, const struct deleted_log *b)
         return !b->dir || a->noted;
     if (a->note.high_watermark != b->note.high_watermark)
         return a->note.high_watermark > b->note.high_watermark;
-    return a->intact != b->intact ? a->intact : a->end_known && !b->end_known;
+    if (a->intact != b->intact || a->end_known != b->end_known)
+        return a->intact != b->intact ? a->intact : a->end_known;
+    return a->note.log_end > b->note.log_end;
 }
 
 // What another replica has noted holds for the chosen one too.
@@ -97,6 +99,9 @@ static bool open_logs(struct restore *x)
     for (uint32_t i = 0; i < n; i++)
         if (is_better(&all[i], &x->logs[all[i].partition]))
             x->logs[all[i].partition] = all[i];
+    // After the choice, because the longest log may have diverged from one that knew more to be committed.
+    for (int32_t i = 0; i < x->partitions && cli_flag(c, "above-watermark"); i++)
+        deleted_log_take_all(c, &x->logs[i]);
     for (uint32_t i = 0; i < n; i++)
         learn_from(&x->logs[all[i].partition], &all[i]);
     x->mirror = (struct restore_mirror){c, x->topic, restore_mirror_name(c), x->target.codec};
