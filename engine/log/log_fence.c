@@ -30,6 +30,8 @@ uint64_t log_add_fence(struct log *l, int64_t floor, int64_t settled)
     e.last_offset = INT64_MAX; // nothing is cut off at the end
     const struct log_summary summary = log_summarize(l, floor, log_active(l));
     jentry_set_summary(&e, &summary);
+    if (floor == INT64_MAX) // the log is deleted, or has moved
+        journal_erase(l->env->journal, UINT64_MAX);
     return journal_add(l->env->journal, &e, NULL, 0);
 }
 

@@ -219,6 +219,14 @@ int log_write_back(struct log *l, bool sync)
     return rc;
 }
 
+bool log_has_unsynced(const struct log *l)
+{
+    for (uint32_t i = l->finished_n; i < l->segments_n; i++)
+        if (l->segments[i]->unsynced)
+            return true;
+    return false;
+}
+
 // ---- sealing --------------------------------------------------------------------------------------------------------------
 int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n)
 {
@@ -310,6 +318,7 @@ void log_seal_later(struct log *l, struct segment *s, uint8_t *snapshot, size_t 
 {
     struct seal_run *run = calloc(1, sizeof(*run));
     s->sealed = true;
+    s->last_generation = l->env->journal ? journal_open_generation(l->env->journal) : 0;
     if (!run) {
         free(snapshot);
         return; // the next checkpoint and the clean close finish it as well

@@ -151,6 +151,19 @@ int shard_sweep(struct shard *s, int (*fn)(struct sweep *w, struct part *p), str
     return sweep((struct sweep){.s = s, .fn = fn, .image = image}, FLUSHERS);
 }
 
+// A disk that fails takes the directory offline in there. After any other error the bytes stay unsynced.
+static int sync_written(struct sweep *w, struct part *p)
+{
+    return log_has_unsynced(p->log) ? log_write_back(p->log, true) : 0;
+}
+
+bool shard_enter_bulk(struct shard *s, struct bulk *b, enum bulk_probing probing)
+{
+    if (b->on && !b->entered && probing != BULK_NO_PROBE && !SL_CANARY(PROBE_BESIDE_UNSYNCED))
+        (void)sweep((struct sweep){.s = s, .fn = sync_written}, FLUSHERS_STOP);
+    return bulk_enter(b, probing);
+}
+
 void shard_spawn(struct shard *s, fiber_fn fn, void *arg)
 {
     if (!fiber_spawn(s->r, fn, arg, 0))
@@ -445,6 +458,7 @@ static int checkpoint_once(struct shard *s, uint64_t generation)
 
 // The generation to checkpoint now; 0: none. A checkpoint visits every log, so it waits until it frees an eighth of write-back's
 // span. When files run out it takes that much without waiting, and writes what is missing itself.
+// So it does for the files that have kept removed records for too long.
 static uint64_t checkpoint_due(const struct shard *s)
 {
     uint64_t full = s->journal ? journal_generation_through(s->journal, UINT64_MAX) : 0;
@@ -454,6 +468,7 @@ static uint64_t checkpoint_due(const struct shard *s)
     uint64_t written = l ? journal_generation_through(s->journal, log_dirty_age(l)->sequence) : full;
     uint64_t enough = journal_generation_freeing(s->journal, writeback_span(s) / 8);
     uint64_t due = written >= enough ? written : journal_is_short(s->journal) ? SL_MIN(enough, full) : 0;
+    due = SL_MAX(due, journal_erase_awaits(s->journal));
     if (s->move_holds && due >= s->move_holds)
         return s->move_holds > journal_oldest_generation(s->journal) ? s->move_holds - 1 : 0;
     return due;
@@ -468,7 +483,9 @@ static void checkpoint_fiber(void *arg)
         uint64_t begun = reactor_now(s->r);
         if (!rc) // attempts that fail again and again are no progress for which appends should wait (S8)
             checkpoint_pace_begin(s);
+        bulk_note_unsynced(s->store);
         rc = checkpoint_once(s, generation);
+        bulk_note_synced(s->store);
         checkpoint_pace_end(s);
         if (io_is_shortage(rc) && !s->env.failed) {
             SL_LOG_EVERY(10000, SL_ERROR, "shard",
@@ -529,8 +546,9 @@ static int close_all(struct shard *s)
 {
     struct bulk b;
     bulk_begin(&b, s->store, HASH_COUNT(s->parts), s->cfg.bulk_logs);
-    s->closing_in_bulk = b.on;
-    int rc = sweep((struct sweep){.s = s, .fn = close_one}, FLUSHERS_STOP);
+    s->closing_in_bulk = shard_enter_bulk(s, &b, BULK_PROBE_OR_GO);
+    int rc = shard_failure(s);
+    rc = rc ? rc : sweep((struct sweep){.s = s, .fn = close_one}, FLUSHERS_STOP);
     if (!rc)
         return bulk_end(&b);
     bulk_drop(&b);

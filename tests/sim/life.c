@@ -67,6 +67,7 @@ static struct journal_config journal_settings(const struct run *r)
         .max_group = k->max_group,
         .late_us = k->late_us,
         .large_group = k->large_group,
+        .erase_ms = CHOICE("journal-erase-ms", r->seed % 5 < 2 ? 0 : 20u << r->seed % 4),
     };
 }
 

@@ -118,6 +118,7 @@ static void journal_init(struct journal *j, struct reactor *r, const struct jour
     timer_init(&j->idle, on_idle);
     space_wait_init(&j->space, on_again);
     journal_mark_init(j);
+    journal_erase_init(j);
     j->notify.run = on_notify;
     for (uint32_t i = 0; i < j->files_most; i++) {
         j->files[i] = (struct jfile){.state = JF_MISSING, .n = i, .f = -1};
@@ -268,6 +269,12 @@ static bool room_by_rotation(struct journal *j, uint64_t need)
     g->file = j->cur;
     g->position = 0;
     return true;
+}
+
+void journal_leave_file(struct journal *j)
+{
+    if (journal_place(j) && jfile_find_free(j, j->open->len + j->booked, true))
+        (void)room_by_rotation(j, j->booked);
 }
 
 static bool room_find(struct journal *j, uint64_t need)
@@ -515,6 +522,12 @@ static void idle_arm(struct journal *j)
         timer_set(j->r, &j->idle, j->last_done_ns + JOURNAL_IDLE_MS * 1000000ull);
 }
 
+void journal_touch(struct journal *j)
+{
+    j->last_closing = false;
+    idle_arm(j);
+}
+
 // Writes the closing header: an empty group, whose durable-through covers the last acknowledged one.
 static void on_idle(struct timer *t)
 {
@@ -694,6 +707,7 @@ int journal_close(struct journal *j)
     timer_cancel(j->r, &j->idle);
     timer_cancel(j->r, &j->space.again);
     timer_cancel(j->r, &j->marker.timer);
+    timer_cancel(j->r, &j->eraser.timer);
     while (writes_out(j) || j->preparing || j->marker.writing)
         fiber_cond_wait(&j->changed, UINT64_MAX);
     while (j->notify.queued)

@@ -83,6 +83,7 @@ enum {
     JOURNAL_FILES_MAX = 64,
     JOURNAL_ADDED_MAX = 12, // files beyond journal_config.files
     JOURNAL_IDLE_MS = 50,   // an idle shard writes its closing header this long after its last group
+    JOURNAL_ERASE_MS = 3 * 60 * 1000,
 };
 enum { JGROUP_CLOSING = 1u << 0 };
 enum jentry_type {
@@ -152,6 +153,7 @@ struct journal_config {
     // a further small group starts beside one in flight that is older than this; 0: a round trip divided by the slots
     uint32_t late_us;
     uint32_t large_group; // bytes from which a second group may start at once
+    uint32_t erase_ms;    // how long journal_erase leaves its work to the appends; 0: JOURNAL_ERASE_MS
     bool clustered;       // of a cluster's node: it may have the entries of data format 2
 };
 
@@ -280,6 +282,11 @@ void journal_remove_free_files(struct journal *j);
 // Everything touched in generations <= `generation` is checkpointed durably: its files may be recycled (zeroing is not
 // needed: older groups differ in generation and sequence).
 void journal_recycle(struct journal *j, uint64_t generation);
+// Records were removed that generations <= `generation` may have. What appends do not overwrite of those generations within
+// `erase_ms` is overwritten with zeros, after a checkpoint (journal_erase.c).
+void journal_erase(struct journal *j, uint64_t generation);
+// The generation whose checkpoint that waits for; 0: none. owner->full is called while there is one.
+uint64_t journal_erase_awaits(const struct journal *j);
 // Generations in use: [oldest, current].
 uint64_t journal_oldest_generation(const struct journal *j);
 // The newest generation that owner->full was called for and whose groups are all at or below `sequence`; 0: none in use is.

@@ -16,6 +16,7 @@
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/path_sizes.h"
+#include "engine/base/point.h"
 #include "engine/io/space.h"
 #include "engine/log/journal/journal_left.h"
 
@@ -24,6 +25,7 @@ enum {
         256 * 1024, // zeros written at once: small, so that a running journal's groups are not held up
     RESERVE_MIN = 2 * JOURNAL_BLOCK,
     RESERVE_MAX = 1024 * 1024,
+    ERASE_LEAST = 1024 * 1024, // bytes that are erased even if appends wait for the file
     RETRY_MS = 100,
     ADDED_MAX = 4,   // an added file is at most so many times as large as the others
     FILES_AHEAD = 2, // free files to have while more may be added
@@ -149,9 +151,11 @@ void jfile_rotate(struct journal *j, struct jfile *next, uint64_t sequence)
     struct jfile *cur = j->cur;
     SL_ASSERT(next->state == JF_FREE && cur->state == JF_USED);
     list_remove(&next->node);
+    jfile_forget_use(next);
     next->state = JF_USED;
     next->full_told = false;
     cur->written = SL_MAX(cur->written, j->cursor);
+    cur->end = j->cursor;
     j->no_file = false;
     if (j->cursor == 0) {
         // Nothing was placed there: it goes back unused, and its generation with it.
@@ -165,6 +169,7 @@ void jfile_rotate(struct journal *j, struct jfile *next, uint64_t sequence)
     }
     j->cur = next;
     j->cursor = 0;
+    j->first_sequence = sequence;
     ready_push(j->r, &j->notify); // the full one may be durable already
     journal_prepare(j);
 }
@@ -230,15 +235,20 @@ bool jfile_worth_leaving(struct journal *j, uint64_t len)
     return next && is_filled(next);
 }
 
+void jfile_prepare_again(struct journal *j, struct jfile *f)
+{
+    list_remove(&f->node);
+    f->state = JF_GROW;
+    journal_prepare(j);
+}
+
 static void file_free(struct journal *j, struct jfile *f)
 {
     bool to_fill = !is_filled(f) && !list_empty(&j->free_files) && zeros_wanted(j);
-    if (f->bytes >= j->cfg.file_bytes && !to_fill) {
+    if (f->bytes >= j->cfg.file_bytes && !to_fill && !jfile_erase_is_due(j, f))
         give_free(j, f);
-        return;
-    }
-    f->state = JF_GROW;
-    journal_prepare(j);
+    else
+        jfile_prepare_again(j, f);
 }
 
 void journal_grow_one(struct journal *j)
@@ -365,6 +375,28 @@ static int file_extend(struct journal *j, struct jfile *f, io_file h, uint64_t b
     return rc;
 }
 
+// From the end of its stale part downwards, so that what is left is the stale part. It needs no space, unless the disk copies on write.
+static int file_erase(struct journal *j, struct jfile *f)
+{
+    void *zeros = zeros_new();
+    uint64_t at = f->stale_end;
+    int rc = zeros ? 0 : -ENOMEM;
+    j->filling = true;
+    while (!rc && at > f->end && !j->failed && (zeros_wanted(j) || f->stale_end - at < ERASE_LEAST)) {
+        size_t n = (size_t)SL_MIN(at - f->end, (uint64_t)ZERO_PIECE);
+        struct io_transfer t = (zeros_wanted(j) ? iosched_wait : iosched_begin)(j->sched, IO_PREPARATION, n);
+        at -= n;
+        SL_POINT("journal-erasing");
+        rc = fio_write(f->f, zeros, n, at, 0);
+        iosched_end(j->sched, &t);
+    }
+    free(zeros);
+    rc = rc ? rc : fio_fsync(f->f, false);
+    if (!rc)
+        f->stale_end = at;
+    return rc;
+}
+
 // Under another name until its zeros are synced: a start would wait for each block that a power cut left unreadable.
 static int file_make(struct journal *j, struct jfile *f, uint64_t bytes)
 {
@@ -430,7 +462,9 @@ static int prepare_one(struct journal *j, struct jfile *f)
     uint64_t bytes = SL_MAX(f->bytes, j->cfg.file_bytes); // more may be allowed meanwhile
     if (!f->bytes && f->n >= j->cfg.files)
         bytes = added_bytes(j);
-    int rc = f->state == JF_MISSING ? file_make(j, f, bytes) : file_extend(j, f, f->f, bytes);
+    int rc = jfile_erase_is_due(j, f) ? file_erase(j, f) : 0;
+    if (!rc)
+        rc = f->state == JF_MISSING ? file_make(j, f, bytes) : file_extend(j, f, f->f, bytes);
     if (rc)
         return rc;
     reactor_count(j->r, METRIC_JOURNAL_FILE_BYTES, bytes - f->bytes);

@@ -3,6 +3,7 @@
 //   journal.c         the interface: room, add, flush, completion in sequence, failure, drain, close
 //   journal_group.c   one group: its stream of aligned chunks, header and CRC, the write
 //   journal_file.c    the ring of files: creation, placement, rotation, recycling
+//   journal_erase.c   overwriting the groups that have removed records
 //   journal_run.c     entries of direct batches, held until it is known which edges they need
 //   journal_format.c  bytes
 //
@@ -45,7 +46,7 @@ struct jchunk {
 
 enum jfile_state {
     JF_MISSING, // to be created by the background fiber
-    JF_GROW,    // recycled, but shorter than the others, or not written to its end: for the background fiber
+    JF_GROW, // recycled, but shorter than the others, not written to its end, or to be erased: for the background fiber
     JF_FREE,
     JF_USED,
     JF_REMOVED, // by journal_remove_free_files
@@ -58,6 +59,9 @@ struct jfile {
     uint64_t written;    // from its start; the rest is only allocated, and a synced write there takes longer
     uint64_t generation; // while JF_USED
     uint64_t last_sequence; // while JF_USED and no longer the current one: its last group
+    uint64_t end;           // of the groups of `generation`, once it is no longer the current one
+    // From `end`, or the cursor, up to `stale_end` it has groups of earlier uses, none of them older than `stale_generation`.
+    uint64_t stale_end, stale_generation;
     bool full_told;
     struct list_node node; // journal.free_files
 };
@@ -97,6 +101,17 @@ struct journal_marker {
     struct timer timer;
 };
 
+// A request of journal_erase, or several.
+struct erasure {
+    uint64_t generation; // 0: there is none
+    uint64_t since;      // monotonic ns
+};
+
+struct journal_eraser {
+    struct erasure first, later;
+    struct timer timer;
+};
+
 struct journal {
     struct reactor *r;
     struct journal_config cfg;
@@ -109,7 +124,8 @@ struct journal {
     bool no_file;                 // journal_room found none to go on to
     struct list_node free_files;
     struct jfile *cur;
-    uint64_t cursor; // in cur: where the next group goes that is not placed yet
+    uint64_t cursor;         // in cur: where the next group goes that is not placed yet
+    uint64_t first_sequence; // of the groups in cur
     struct jgrp *open;
     uint64_t arrived; // bytes of batches since a group last ended, for FLOW_ARRIVED
     uint64_t booked;  // bytes that fit behind the open group, which has a place while there are any
@@ -142,6 +158,7 @@ struct journal {
     struct timer late, idle;
     struct space_wait space; // while a group is in there, others find no room (S8)
     struct journal_marker marker;
+    struct journal_eraser eraser;
     struct ready notify;
     struct fiber_cond changed;
     struct journal_stats stats;
@@ -183,6 +200,15 @@ bool journal_place(struct journal *j);
 void journal_grow_one(struct journal *j);
 // Starts the background fiber if a file is to be made, added or grown.
 void journal_prepare(struct journal *j);
+// Hands a free file to the background fiber, which returns it.
+void jfile_prepare_again(struct journal *j, struct jfile *f);
+
+// journal_erase.c
+void journal_erase_init(struct journal *j);
+// The groups of a free file's last use count as stale from now on.
+void jfile_forget_use(struct jfile *f);
+// Whether it is time to overwrite a part of this file, which is not in use. Its stale part is then all that has to go.
+bool jfile_erase_is_due(struct journal *j, struct jfile *f);
 
 // journal_mark.c
 void journal_mark_init(struct journal *j);
@@ -200,6 +226,8 @@ static inline uint64_t journal_entry_need(uint64_t payload)
 // Into the open group's stream, which has the space. The journal fails without memory.
 void journal_put(struct journal *j, const struct jentry *e, const struct iovec *payload, uint32_t n);
 void journal_seal(struct journal *j);
+void journal_leave_file(struct journal *j); // goes on to a free file, if it can now
+void journal_touch(struct journal *j);      // an idle journal writes a further closing header
 void journal_fail(struct journal *j, int err);
 void journal_write_done(struct io_op *op, int32_t res);
 // Something changed that may give room: tells the owner at the next step (3) if it was refused before.

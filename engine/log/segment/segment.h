@@ -97,8 +97,11 @@ struct segment {
     int64_t created_ms;
     // journal group with the head of its last block, to be durable before the file is cut
     uint64_t tail_sequence;
+    // once it is sealed, the last journal generation that may have its records; 0: it was sealed before this run
+    uint64_t last_generation;
     struct fiber_mutex sync_lock;
     bool sync_failed;
+    bool unsynced; // segment_note_unsynced
     enum segment_name name;
     int64_t spare_base; // the base in its name while it is SEG_SPARE
     bool sealed;        // no append goes there any more
@@ -172,6 +175,8 @@ void segment_unreserve(struct segment *s);
 // never changes under the write, and nothing that is not durable gets into the file.
 int segment_write(struct segment *s, uint32_t upto);
 int segment_sync(struct segment *s);
+// Tells the directory whether the file has bytes that were written, or are about to be, and are not synced (bulk.h).
+void segment_note_unsynced(struct segment *s, bool unsynced);
 // Syncs the open file. The kernel reports a lost write to one sync only, so they take turns, and all fail after the first (S8).
 int segment_sync_file(struct segment *s, bool datasync);
 // Cuts the file to its size and syncs it (S9), the latter unless a bulk does (bulk.h). A reused file is always synced, and

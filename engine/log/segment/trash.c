@@ -11,6 +11,7 @@
 #include "engine/log/format/removed_file.h"
 #include "engine/log/format/reuse_marker.h"
 #include "engine/log/format/textfiles.h"
+#include "engine/log/journal/journal.h"
 #include "engine/log/segment/segment.h"
 #include "engine/log/segment/trash_read.h"
 
@@ -108,6 +109,8 @@ int segment_put_away(struct segment *s, bool with_snapshot)
         rc = segment_unmark(s);
     if (!rc)
         add_segment(s);
+    if (!rc && l->env->journal)
+        journal_erase(l->env->journal, s->sealed ? s->last_generation : UINT64_MAX);
     return rc;
 }
 

@@ -351,6 +351,67 @@ static void rotation_and_recycling(void **state)
         }
 }
 
+static void steady_load(void *arg)
+{
+    struct bench *b = arg;
+    for (int i = 0; i < 300; i++) {
+        uint32_t bytes = (uint32_t)sl_rand_range(sim_rand(b->w), 61, 15000);
+        wait_room(b, bytes);
+        add_batch(b, bytes);
+        fiber_sleep(SECOND / 200);
+        assert_int_equal(journal_erase_awaits(b->j), 0);
+    }
+}
+
+static uint64_t oldest_group_on_disk(struct bench *b)
+{
+    struct scan s = {.b = b};
+    struct jgroup g;
+    uint64_t oldest = UINT64_MAX;
+    sim_disk_walk(b->host, DIR, scan_file, &s);
+    for (struct replay_file *f = s.files; f < s.files + s.n; f++) {
+        for (uint64_t at = 0; at < f->len; at += JOURNAL_BLOCK)
+            if (!jgroup_decode(&g, f->data + at, f->len - at, &b->cfg.life, at))
+                oldest = SL_MIN(oldest, g.generation);
+        free(f->data);
+    }
+    return oldest;
+}
+
+static void fill_with_small_groups(void *arg)
+{
+    for (int i = 0; i < 60; i++) {
+        wait_room(arg, BATCH);
+        add_batch(arg, BATCH);
+        fiber_sleep(SECOND / 200);
+    }
+}
+
+static void erase_all(void *arg)
+{
+    journal_erase(((struct bench *)arg)->j, UINT64_MAX);
+}
+
+// Large groups do not reach the ends of the files, which small ones have filled. Only those ends get zeros, and no checkpoint is asked for.
+static void appends_erase_a_busy_journal(void **state)
+{
+    for (uint64_t seed = 1; seed <= 10; seed++) {
+        struct bench b;
+        bench_start(&b, seed, 2);
+        b.cfg.erase_ms = 1000;
+        t_life_run(&b.life, open_journal, &b);
+        t_life_run(&b.life, fill_with_small_groups, &b);
+        const struct journal_stats *st = journal_get_stats(b.j);
+        uint64_t generation = journal_open_generation(b.j);
+        uint64_t others = sim_world_stats(b.w)->bytes_written - st->bytes;
+        t_life_run(&b.life, erase_all, &b);
+        t_life_run(&b.life, steady_load, &b);
+        assert_true(oldest_group_on_disk(&b) > generation);
+        assert_in_range(sim_world_stats(b.w)->bytes_written - st->bytes - others, 0, FILE_BYTES);
+        bench_end(&b);
+    }
+}
+
 // With every file in use, batches are held back and fences are still taken; a recycled file lets both go on.
 // Counts the files of a journal that are opened to be written directly, and those of them not as IO_COMMITS.
 static struct opens {
@@ -694,6 +755,7 @@ int main(void)
         cmocka_unit_test(groups_take_all_that_waits),
         cmocka_unit_test(closing_header_once_per_idle_period),
         cmocka_unit_test(rotation_and_recycling),
+        cmocka_unit_test(appends_erase_a_busy_journal),
         cmocka_unit_test(every_file_commits),
         cmocka_unit_test(stall_and_reserve),
         cmocka_unit_test(largest_batches),
