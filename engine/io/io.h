@@ -178,8 +178,8 @@ static inline void io_fsync(struct io *io, struct io_op *op, io_file f, bool dat
 }
 // Makes everything durable that was done to the file system of `f` before this call: writes that completed, sizes, names
 // (syncfs(2)), what other programs did there included; a thread of its own waits for it. An error that any write-back there
-// met since `f` was opened is the result, so open it before the first write that this is to cover. A drive's cache may still
-// hold names when it completes: an io_fsync of any file behind it empties that too.
+// met since `f` was opened is the result, so open it before the first write that this is to cover. So is an older one that no
+// syncfs had reported by then. A drive's cache may still hold names when it completes: an io_fsync of any file behind it empties that too.
 static inline void io_syncfs(struct io *io, struct io_op *op, io_file f)
 {
     io->vt->syncfs(io, op, f);

@@ -215,6 +215,7 @@ static struct direct *range_new(struct log *l, struct segment *s, uint32_t pos, 
     d->waiting_n++;
     list_push_back(&d->all, &x->all);
     gate_join(&l->gate); // until it has ended
+    bulk_note_unsynced(l->env->store);
     return x;
 }
 
@@ -328,6 +329,7 @@ static void ranges_end(struct log *l)
         list_remove(&x->node);
         list_remove(&x->all);
         obj_pool_free(&d->pool, x);
+        bulk_note_synced(l->env->store);
         gate_leave(&l->gate);
     }
 }

@@ -270,6 +270,8 @@ uint32_t log_segment_bounds(const struct log *l, int64_t from, int64_t *out, uin
 // ---- background -----------------------------------------------------------------------------------------------------------
 // Fiber. Writes durable bytes back; `sync`: then fdatasyncs what was written. Nothing happens once the log is being closed.
 int log_write_back(struct log *l, bool sync);
+// Whether write-back has written bytes that are not synced.
+bool log_has_unsynced(const struct log *l);
 // Fiber. Makes all that commit groups up to `through` have of the log durable in its files, finishes sealed segments, and then
 // appends this log's part of a checkpoint to `out` (ckpt_add) at its present appended end. Nothing for a log that is being closed:
 // its fence comes. Its changed producers are queued in `file`; if that is NULL, the part has them all. 0 or -errno.

@@ -9,6 +9,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/table.h"
 #include "engine/io/space.h"
+#include "engine/log/journal/bulk.h"
 #include "engine/log/segment/aside.h"
 #include "engine/log/old_end.h"
 
@@ -289,11 +290,14 @@ static int copy_segment(struct log_move *m, const struct segment *s)
     io_file out = fio_open(path, IO_RDWR | IO_DIRECT | IO_CREATE | (anew ? IO_TRUNC : 0), 0644);
     if (out < 0)
         return move_wrote_target(m, out);
+    struct store *target = m->to->store;
+    bulk_note_unsynced(target);
     int rc = move_wrote_target(m, allocate(m, out, (uint32_t)f->bytes, upto));
     rc = rc ? rc : copy_range(m, f, out, base, upto);
     rc = rc ? rc : move_wrote_target(m, fio_ftruncate(out, upto));
     if (!rc && !SL_CANARY(MOVE_NOT_SYNCED))
         rc = move_wrote_target(m, fio_fsync(out, false));
+    bulk_note_synced(target);
     int closed = move_wrote_target(m, fio_close(out));
     f->exists = (!rc || rc == -ECANCELED) && !closed; // the next round goes on there, and syncs
     if (!f->exists)

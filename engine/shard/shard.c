@@ -520,8 +520,9 @@ int shards_begin_life(struct store *store, struct shard *const *shards, uint32_t
     }
     if (!rc && !SL_CANARY(OLD_CLEANER_FILE_STAYS) && (rc = points_lower_first_dirty(store_dir(store))))
         snprintf(err, cap, "cannot replace " FIRST_DIRTY_FILE ": %s", strerror(-rc));
-    if (!rc && n) // each journal needs its second file more
-        store_claim_ballast(store, ballast_bytes(shards[0]), n * jc->file_bytes + BALLAST_RECOVERY);
+    uint64_t second_files = n * jc->file_bytes + BALLAST_RECOVERY; // the journals need those more
+    if (!rc && n && (rc = store_claim_ballast(store, ballast_bytes(shards[0]), second_files)))
+        snprintf(err, cap, "cannot make the ballast in %s: %s", store_dir(store), strerror(-rc));
     return rc;
 }
 

@@ -474,6 +474,8 @@ struct sweep {
 };
 // Fiber. Runs fn over every partition; stops at the first error and returns it.
 int shard_sweep(struct shard *s, int (*fn)(struct sweep *w, struct part *p), struct sbuf *image);
+// Fiber. As bulk_enter, after it has synced what the shard's write-back has left unsynced.
+bool shard_enter_bulk(struct shard *s, struct bulk *b, enum bulk_probing probing);
 // The partition in this very shard, with a reference for shard_part_unref. NULL: it was deleted or has moved.
 struct part *shard_take_part(struct shard *s, const struct part_key *key);
 // Starts a fiber that counts as the shard's, or ends the process. `fn` calls shard_fiber_ends last.

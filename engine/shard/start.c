@@ -70,12 +70,13 @@ static int finish(struct start *st, struct start_waiting w, struct log **out, ch
 int start_recover(struct start *st, const struct start_log *x, struct log **out, char *err, size_t cap)
 {
     const char *dir = x->shard->cfg.dir;
+    bool bulk = store_kind(st->store) == STORE_OURS && bulk_enter(&st->bulk, BULK_PROBE_OR_END);
     const struct log_left left = {.kind = store_kind(st->store),
                                   .sl = store_find_log(st->store, x->topic_id, x->partition),
                                   .recovery_point =
                                       SL_MAX(points_find(&st->points.recovery, x->topic, x->partition), 0),
                                   .repairable = store_kind(st->store) == STORE_CLEAN ? x->repairable : NULL,
-                                  .bulk = st->bulk.on && !x->linked,
+                                  .bulk = bulk && !x->linked,
                                   .linked = x->linked,
                                   .keeps_mark = x->keeps_mark,
                                   .clustered = x->shard->cfg.clustered};
@@ -130,7 +131,7 @@ int start_create(struct start *st, const struct start_log *x, int32_t leader_epo
 {
     const char *dir = x->shard->cfg.dir;
     int rc = 0;
-    bool bulk = st->bulk.on && !x->created;
+    bool bulk = !x->created && bulk_enter(&st->bulk, BULK_PROBE_OR_END);
     struct log *l = log_create(&x->shard->env, dir, x->topic, x->topic_id, x->partition, leader_epoch,
                                x->config, bulk, &rc);
     st->written++;

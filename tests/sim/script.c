@@ -73,6 +73,16 @@ static void lose_syncs(void)
     sim_world_faults(script.r->w)->lost_sync = ALWAYS_PPM;
 }
 
+static void fail_other_write(void)
+{
+    sim_disk_fail_other_write(script.r->host);
+}
+
+static void fail_write_back(void)
+{
+    sim_disk_fail_write_back(script.r->host);
+}
+
 void script_heal(void)
 {
     struct sim_faults *f = sim_world_faults(script.r->w);
@@ -98,6 +108,8 @@ static const struct action {
     {"fill-disk", .plain = fill_disk},
     {"fail-reads", .plain = fail_reads},
     {"lose-syncs", .plain = lose_syncs},
+    {"fail-other-write", .plain = fail_other_write},
+    {"fail-write-back", .plain = fail_write_back},
     {"heal", .plain = script_heal},
     {"end", .plain = end},
     {"kill", .request = SCRIPT_KILL},

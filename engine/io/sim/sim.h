@@ -10,6 +10,8 @@
 // completed when the fsync was *submitted*; an io_syncfs covers all files, and all names once anything was synced behind
 // it; an IO_WRITE_DSYNC write is durable when it completes, its own bytes only.
 // A buffered IO_WRITE_BUSY write goes *to the page cache*: it is fast whatever the disk does, and a kill may cut it short.
+// If its write-back fails, the page cache keeps the bytes, and no sync writes them until their page is written again. A failed
+// write-back is reported as by Linux: to the file's next fsync, and to an io_syncfs unless one had reported it before the open.
 // A broken disk speaks as the block layer and file systems do (ENODATA, ETIMEDOUT, EUCLEAN ...), to io_file_error.
 // At a power cut, a sector that is being written becomes old, new or garbage (random bytes, or unreadable: -EIO);
 // one that was written but not synced becomes old or new, now and then garbage too (the drive was destaging it).
@@ -210,6 +212,10 @@ int sim_disk_truncate(struct sim_host *h, const char *path, uint64_t size); // l
 int sim_disk_create(struct sim_host *h, const char *path);
 int sim_disk_mkdir(struct sim_host *h, const char *path);                  // the same of a directory
 int sim_disk_rename(struct sim_host *h, const char *from, const char *to); // and of a new name
+// The write-back of another program's file fails.
+void sim_disk_fail_other_write(struct sim_host *h);
+// The write-back of all that was written to the page cache fails.
+void sim_disk_fail_write_back(struct sim_host *h);
 // Makes a sector unreadable.
 int sim_disk_break(struct sim_host *h, const char *path, uint64_t pos);
 // Makes a directory in the root, durably, as the mount point of a drive of its own; returns the drive's number (1 to 31).

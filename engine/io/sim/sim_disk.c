@@ -118,6 +118,7 @@ static void sector_persist(struct sim_page *p, unsigned s)
     uint8_t bit = (uint8_t)(1u << s);
     p->dur_written = (uint8_t)((p->dur_written & ~bit) | (p->written & bit));
     p->dirty = (uint8_t)(p->dirty & ~bit);
+    p->stuck = (uint8_t)(p->stuck & ~bit);
     if (p->written & bit)
         p->dur_alloc = true;
 }
@@ -127,6 +128,7 @@ static void sector_persist(struct sim_page *p, unsigned s)
 static void sector_touch(struct sim_disk *d, struct sim_inode *i, struct sim_page *p, unsigned s)
 {
     uint8_t bit = (uint8_t)(1u << s);
+    p->stuck = 0;
     if ((p->dirty & bit) &&
         ((i->syncs && p->seq[s] <= i->sync_upto) || sl_rand_chance(&d->w->rng[STREAM_DISK], 1, 8)))
         sector_persist(p, s);
@@ -298,7 +300,7 @@ void sim_inode_persist(struct sim_disk *d, struct sim_inode *i, uint32_t upto)
     {
         struct sim_page *p = list_entry(n, struct sim_page, dirty_node);
         for (unsigned s = 0; s < SIM_SECTORS; s++)
-            if ((p->dirty & (1u << s)) && p->seq[s] <= upto)
+            if ((p->dirty & ~p->stuck & (1u << s)) && p->seq[s] <= upto)
                 sector_persist(p, s);
         if (p->alloc_seq <= upto)
             p->dur_alloc = p->alloc;
@@ -317,6 +319,28 @@ void sim_inode_lose(struct sim_disk *d, struct sim_inode *i, uint32_t upto)
                 p->dirty = (uint8_t)(p->dirty & ~(1u << s));
             }
         page_settle(d, i, p);
+    }
+}
+
+void sim_inode_fail_write_back(struct sim_disk *d, struct sim_inode *i)
+{
+    list_foreach(n, &i->dirty)
+    {
+        struct sim_page *p = list_entry(n, struct sim_page, dirty_node);
+        p->stuck = p->dirty;
+    }
+    i->write_failed = true;
+    d->errors++;
+}
+
+void sim_inode_read_past_cache(const struct sim_inode *i, uint64_t pos, uint8_t *buf, uint64_t len)
+{
+    for (uint64_t done = 0; i->is_ring && done < len; done += SIM_SECTOR) {
+        const struct sim_page *p = sim_inode_page(i, (pos + done) / SIM_PAGE);
+        unsigned s = (unsigned)((pos + done) % SIM_PAGE / SIM_SECTOR);
+        if (p && (p->stuck & (1u << s)))
+            memcpy(buf + done, p->dur_written & (1u << s) ? p->old + s * SIM_SECTOR : zeros,
+                   SL_MIN(len - done, (uint64_t)SIM_SECTOR));
     }
 }
 
@@ -488,12 +512,14 @@ static void cut_page(struct sim_disk *d, struct sim_inode *i, struct sim_page *p
         return;
     }
     for (unsigned s = 0; s < SIM_SECTORS; s++)
-        if (p->dirty & (1u << s))
+        if (p->stuck & (1u << s))
+            sector_lose(d, p, s);
+        else if (p->dirty & (1u << s))
             cut_sector(d, p, s, mood);
     page_set_alloc(d, i, p, true);
     p->dur_alloc = true;
     p->dur_written = p->written;
-    p->dirty = 0;
+    p->dirty = p->stuck = 0;
     page_settle(d, i, p);
 }
 
@@ -501,6 +527,8 @@ void sim_inode_cut(struct sim_disk *d, struct sim_inode *i)
 {
     enum cut_mood mood = pick_mood(d->w);
     i->syncs = 0;
+    i->write_failed = false;
+    d->errors_seen = d->errors;
     if (list_empty(&i->dirty) && i->size == i->dur_size)
         return;
     list_foreach_safe(n, &i->dirty) cut_page(d, i, list_entry(n, struct sim_page, dirty_node), mood);

@@ -19,7 +19,8 @@ static io_file handle_new(struct sim_process *p, struct sim_inode *i, uint32_t f
     if (!VEC_ROOM(p->handles, p->handles_n, p->handles_cap))
         sl_panic("sim: out of memory");
     sim_inode_ref(i)->opens++;
-    p->handles[p->handles_n] = (struct sim_handle){i, flags, sim_lock_covering(p, path)};
+    p->handles[p->handles_n] =
+        (struct sim_handle){i, flags, sim_lock_covering(p, path), p->host->disk.errors_seen};
     return (io_file)p->handles_n++; // never reused: a stale handle is noticed
 }
 
@@ -328,6 +329,8 @@ static int read_now(struct sim_op *o)
         w->stats.unreadable_reads += n < 0;
         if (n < 0)
             return done ? (int)done : n;
+        if (o->flags & IO_DIRECT)
+            sim_inode_read_past_cache(o->ino, o->pos + done, o->iov[k].iov_base, (uint64_t)n);
         done += (uint64_t)n;
         if ((uint64_t)n < want)
             break;
@@ -527,6 +530,7 @@ static void do_write(struct io *io, struct io_op *op, io_file f, const struct io
     SL_POINT("disk-write");
     o->to_cache = fl == IO_WRITE_BUSY && !(o->flags & IO_DIRECT);
     o->ino->stays_cached |= o->to_cache;
+    o->ino->is_ring |= o->to_cache && (o->flags & IO_COMMITS);
     launch(o, o->to_cache ? &PAGE_CACHE : &o->w->cfg.disk_write, land_write);
     bool commits = o->w->cfg.first_writes_commit && is_first_write(o);
     o->ino->awaits_commit |= commits && !(fl & IO_WRITE_DSYNC);
@@ -555,11 +559,24 @@ void sim_file_writev(struct io *io, struct io_op *op, io_file f, const struct io
 // Such a sync tells so once: what it was for is gone, and the next one says that all is well (fsync(2)).
 static int lost(struct sim_op *o, struct sim_inode *i)
 {
-    if ((o->kind == SIM_FSYNC && !(o->flags & IO_DIRECT)) || i->stays_cached)
+    if (!i->is_ring && ((o->kind == SIM_FSYNC && !(o->flags & IO_DIRECT)) || i->stays_cached))
         return 0;
     if (i->is_dir || list_empty(&i->dirty) || !sim_chance(o->w, STREAM_DISK, o->w->cfg.faults.lost_sync))
         return 0;
-    sim_inode_lose(o->disk, i, o->upto);
+    if (i->is_ring)
+        sim_inode_fail_write_back(o->disk, i);
+    else
+        sim_inode_lose(o->disk, i, o->upto);
+    return broken_word(o);
+}
+
+// What a syncfs says of failed write-backs (errseq in Linux).
+static int report_errors(struct sim_op *o)
+{
+    struct sim_handle *h = o->io ? &o->io->p->handles[o->handle] : NULL;
+    if (!h || h->errors_seen == o->disk->errors)
+        return 0;
+    h->errors_seen = o->disk->errors_seen = o->disk->errors;
     return broken_word(o);
 }
 
@@ -571,6 +588,9 @@ static int fsync_now(struct sim_op *o)
     int err = fault_on(o, o->ino, o->w->cfg.faults.eio_sync, -EIO);
     if (!err)
         err = lost(o, i);
+    if (!err && i->write_failed)
+        err = broken_word(o);
+    i->write_failed = false;
     if (err)
         return err;
     sim_names_persist(o->disk, o->disk->cached_names);
@@ -653,7 +673,8 @@ static void land_syncfs(struct sim_event *e)
     }
     if (!err)
         o->disk->cached_names = SL_MAX(o->disk->cached_names, o->upto);
-    finish(o, err);
+    int old = report_errors(o);
+    finish(o, err ? err : old);
 }
 
 void sim_file_syncfs(struct io *io, struct io_op *op, io_file f)
@@ -664,6 +685,7 @@ void sim_file_syncfs(struct io *io, struct io_op *op, io_file f)
         return;
     list_foreach(node, &o->disk->inodes) n++;
     o->upto = o->disk->seq;
+    o->handle = f;
     o->covered = sim_alloc((n + 1) * sizeof(*o->covered));
     list_foreach(node, &o->disk->inodes) cover(o, list_entry(node, struct sim_inode, node));
     o->w->stats.syncs++;

@@ -268,6 +268,21 @@ void sim_disk_walk(struct sim_host *h, const char *path, void (*fn)(void *, cons
         walk(i, path, fn, arg);
 }
 
+void sim_disk_fail_other_write(struct sim_host *h)
+{
+    h->disk.errors++;
+}
+
+void sim_disk_fail_write_back(struct sim_host *h)
+{
+    list_foreach(n, &h->disk.inodes)
+    {
+        struct sim_inode *i = list_entry(n, struct sim_inode, node);
+        if (i->is_ring && !list_empty(&i->dirty))
+            sim_inode_fail_write_back(&h->disk, i);
+    }
+}
+
 void sim_disk_settle(struct sim_host *h)
 {
     struct sim_disk *d = &h->disk;

@@ -20,6 +20,7 @@ struct sim_page {
     struct list_node dirty_node; // on the inode's dirty list while anything is not durable
     uint32_t idx;
     uint8_t dirty, bad; // per sector
+    uint8_t stuck;      // dirty sectors that the kernel takes for clean, after a failed write-back
     uint8_t written, dur_written;
     bool alloc, dur_alloc;
     bool shared;        // with a copy, which keeps its block
@@ -49,6 +50,8 @@ struct sim_inode {
     uint32_t size_seq, dur_size_seq;
     int64_t modified_ms;
     bool stays_cached;  // it was written to the page cache, which has its bytes also after a failed sync
+    bool is_ring;       // it was written so under IO_COMMITS: its write-back can fail
+    bool write_failed;  // its next fsync says so
     bool awaits_commit; // sim_config.first_writes_commit: its next sync pays for one
     uint32_t sync_upto; // highest sequence covered by a sync in flight
     uint32_t syncs;     // in flight
@@ -84,6 +87,7 @@ struct sim_disk {
     uint32_t seq;                   // of changes; a sync covers what is <= its submission's
     // changes up to here are in the drive's cache: the next sync of anything makes them durable
     uint32_t cached_names;
+    uint32_t errors, errors_seen; // failed write-backs: all, and those that a syncfs has reported
     uint64_t next_inode;
     uint32_t drives, broken_drives; // how many were mounted; bits
     uint64_t capacity, used;        // pages; capacity 0: no limit
@@ -120,7 +124,8 @@ struct sim_host {
 struct sim_handle {
     struct sim_inode *ino; // NULL: closed
     uint32_t flags;
-    int lock; // of its log directory; -1: none
+    int lock;             // of its log directory; -1: none
+    uint32_t errors_seen; // of sim_disk.errors, those that a syncfs of this handle does not report
 };
 
 enum { SIM_RING_LOCKS = 8 };
@@ -249,6 +254,7 @@ struct sim_op {
     uint32_t size_seq;
     struct sim_covered *covered; // syncfs: what there was when it was submitted
     uint32_t covered_n;
+    io_file handle; // syncfs
     char *path, *path2;
     struct io_stat *st;
     // sockets
@@ -360,6 +366,10 @@ void sim_inode_truncate(struct sim_disk *d, struct sim_inode *i, uint64_t len);
 void sim_inode_persist(struct sim_disk *d, struct sim_inode *i, uint32_t upto);
 // The other end of a sync: what it covered has its durable bytes again, and is nobody's to sync any more.
 void sim_inode_lose(struct sim_disk *d, struct sim_inode *i, uint32_t upto);
+// Its dirty sectors become stuck.
+void sim_inode_fail_write_back(struct sim_disk *d, struct sim_inode *i);
+// Replaces the stuck sectors among the `len` bytes that were read from `pos` with what the disk has.
+void sim_inode_read_past_cache(const struct sim_inode *i, uint64_t pos, uint8_t *buf, uint64_t len);
 void sim_inode_persist_range(struct sim_disk *d, struct sim_inode *i, uint64_t pos, uint64_t len);
 void sim_inode_persist_size(struct sim_inode *i, uint64_t size, uint32_t size_seq);
 void sim_inode_clear(struct sim_disk *d, struct sim_inode *i); // frees all pages

@@ -86,6 +86,7 @@ static int out_flush(struct compact_out *o, uint32_t n)
     if (rc)
         return rc;
     s->allocated = SL_MAX(s->allocated, at + n);
+    segment_note_unsynced(s, true);
     struct iosched *sched = &o->l->env->sched;
     for (uint32_t done = 0, piece; done < n && !rc; done += piece) {
         piece = SL_MIN(n - done, iosched_piece_max(sched));
@@ -202,6 +203,7 @@ int compact_out_finish(struct compact_out *o)
         rc = fio_ftruncate(s->file, s->size);
     if (!rc && !SL_CANARY(COMPACT_SWAP_UNSYNCED))
         rc = fio_fsync(s->file, false);
+    segment_note_unsynced(s, false);
     if (!rc)
         rc = fio_sync_dir(o->l->dir);
     segment_set_on_disk(s, s->size);

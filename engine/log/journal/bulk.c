@@ -1,11 +1,18 @@
 #include "engine/log/journal/bulk.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/log.h"
 #include "engine/base/point.h"
+#include "engine/base/time_units.h"
 #include "engine/log/journal/store_private.h"
 
 #include <errno.h>
 #include <stdatomic.h>
+#include <string.h>
+
+// The lower half of store.unsynced counts the writers that have unsynced bytes, and the upper half all that ever had.
+static const uint64_t WRITER_BEGINS = (UINT64_C(1) << 32) + 1;
+static const uint64_t SYNCED_PATIENCE_NS = 500 * MS;
 
 void bulk_begin(struct bulk *b, struct store *store, uint32_t n, uint32_t min)
 {
@@ -16,6 +23,87 @@ void bulk_begin(struct bulk *b, struct store *store, uint32_t n, uint32_t min)
     b->on = b->dir >= 0 && io_can_syncfs(reactor_io(fiber_reactor(fiber_current())), b->dir);
     if (!b->on)
         bulk_drop(b);
+}
+
+void bulk_note_unsynced(struct store *store)
+{
+    if (store)
+        atomic_fetch_add(&store->unsynced, WRITER_BEGINS);
+}
+
+void bulk_note_synced(struct store *store)
+{
+    if (store)
+        atomic_fetch_sub(&store->unsynced, 1);
+}
+
+// Other shards may be syncing theirs. Returns the last value of store.unsynced.
+static uint64_t await_synced(const struct store *store)
+{
+    struct reactor *r = fiber_reactor(fiber_current());
+    uint32_t fewest = UINT32_MAX;
+    for (uint64_t until = 0;; fiber_sleep(MS)) {
+        uint64_t unsynced = atomic_load(&store->unsynced);
+        if ((uint32_t)unsynced < fewest) {
+            fewest = (uint32_t)unsynced;
+            until = reactor_now(r) + SYNCED_PATIENCE_NS;
+        }
+        if (!fewest || reactor_now(r) >= until)
+            return unsynced;
+    }
+}
+
+// `unsynced` is the value of store.unsynced at which it had no writer.
+static int probe(const struct bulk *b, uint64_t unsynced)
+{
+    atomic_fetch_add(&b->store->bulk_syncs, 1);
+    SL_POINT("bulk-probing");
+    int rc = fio_syncfs(b->dir);
+    if (rc == -EIO && atomic_load(&b->store->unsynced) != unsynced)
+        store_fail(b->store, rc);
+    atomic_fetch_sub(&b->store->bulk_syncs, 1);
+    SL_POINT("bulk-probed");
+    if (rc)
+        sl_log(SL_WARN, "log",
+               "the file system reports a failed write, which may be another program's: files are synced one "
+               "by one dir=%s error=%s",
+               store_dir(b->store), strerror(-rc));
+    return rc;
+}
+
+// Holds store.bulk_entering. While another bulk is under way there is no probe: that one's has taken the old errors.
+static bool may_enter(struct bulk *b, enum bulk_probing probing)
+{
+    struct store *store = b->store;
+    // A descriptor also reports an error that another one has taken since it was opened.
+    (void)fio_close(b->dir);
+    b->dir = fio_open(store_dir(store), IO_RDONLY | IO_DIRECTORY, 0);
+    if (b->dir < 0)
+        return false;
+    if (probing == BULK_NO_PROBE || atomic_load(&store->bulks) || SL_CANARY(BULK_NOT_PROBED))
+        return true;
+    if (SL_CANARY(PROBE_BESIDE_UNSYNCED))
+        return !probe(b, atomic_load(&store->unsynced));
+    uint64_t unsynced = await_synced(store);
+    return (uint32_t)unsynced ? probing == BULK_PROBE_OR_GO : !probe(b, unsynced);
+}
+
+bool bulk_enter(struct bulk *b, enum bulk_probing probing)
+{
+    struct store *store = b->store;
+    while (b->on && !b->entered) {
+        if (atomic_exchange(&store->bulk_entering, true)) {
+            fiber_sleep(MS);
+            continue;
+        }
+        b->entered = may_enter(b, probing);
+        if (b->entered)
+            atomic_fetch_add(&store->bulks, 1);
+        else
+            bulk_drop(b);
+        store->bulk_entering = false;
+    }
+    return b->on;
 }
 
 static int sync_file_system(const struct bulk *b)
@@ -58,8 +146,10 @@ int bulk_await(const struct store *store)
 int bulk_end(struct bulk *b)
 {
     int rc = 0;
-    if (!b->on)
+    if (!b->entered) {
+        bulk_drop(b);
         return 0;
+    }
     SL_POINT("bulk-syncing");
     if (!SL_CANARY(BULK_NOT_SYNCED))
         rc = sync_file_system(b);
@@ -73,6 +163,8 @@ int bulk_end(struct bulk *b)
 
 void bulk_drop(struct bulk *b)
 {
+    if (b->entered)
+        atomic_fetch_sub(&b->store->bulks, 1);
     if (b->dir >= 0)
         (void)fio_close(b->dir);
     *b = (struct bulk){.dir = -1};

@@ -3,6 +3,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/file_names.h"
+#include "engine/base/point.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
 
@@ -162,13 +163,84 @@ int ring_reader_get(struct ring_reader *rd, uint64_t number, uint32_t at, uint32
     return ring_entry_decode(e, rd->life, rd->buf, size) == size ? 0 : -EIO;
 }
 
-int ring_reader_sync(struct ring_reader *rd)
+int ring_reader_need(struct ring_reader *rd, uint32_t at, uint32_t size)
+{
+    struct ring_range blocks = {rd->number, SL_ALIGN_DOWN(at, (uint32_t)IO_BLOCK),
+                                SL_ALIGN_UP(at + size, (uint32_t)IO_BLOCK)};
+    struct ring_range *last = rd->needed_n ? &rd->needed[rd->needed_n - 1] : NULL;
+    if (last && last->number == blocks.number && last->to >= blocks.from)
+        last->to = blocks.to;
+    else if (VEC_ROOM(rd->needed, rd->needed_n, rd->needed_cap))
+        rd->needed[rd->needed_n++] = blocks;
+    else
+        return -ENOMEM;
+    return 0;
+}
+
+// One file that is being compared with the disk.
+struct comparison {
+    io_file cached, direct;
+    uint8_t *disk; // takes `window` bytes
+    size_t window;
+};
+
+// The buffer has `n` bytes of the file from `at` on. A block that the disk cannot read counts as one that differs.
+static int rewrite_differences(struct ring_reader *rd, const struct comparison *c, uint64_t at, size_t n)
+{
+    int whole = fio_read(c->direct, c->disk, SL_ALIGN_UP(n, (size_t)IO_BLOCK), at);
+    int rc = whole == -EIO ? 0 : SL_MIN(whole, 0);
+    for (size_t i = 0; i < n && !rc; i += IO_BLOCK) {
+        size_t k = SL_MIN(n - i, (size_t)IO_BLOCK);
+        int got = whole < 0 ? fio_read_once(c->direct, c->disk + i, IO_BLOCK, at + i) : whole - (int)i;
+        if (got >= (int)k && !memcmp(rd->buf + i, c->disk + i, k) && !SL_CANARY(RING_ALL_REWRITTEN))
+            continue;
+        rc = fio_write(c->cached, rd->buf + i, k, at + i, 0);
+        rd->rewritten++;
+        SL_POINT("ring-block-rewritten");
+    }
+    return rc;
+}
+
+static int compare_range(struct ring_reader *rd, const struct comparison *c, const struct ring_range *range)
 {
     int rc = 0;
-    for (uint32_t i = 0; i < rd->numbers_n && !rc; i++) {
-        rc = open_file(rd, rd->numbers[i]);
-        rc = rc ? rc : fio_fsync(rd->handle, false);
+    for (uint64_t at = range->from; at < range->to && !rc; at += c->window) {
+        int got = fio_read(c->cached, rd->buf, SL_MIN(range->to - at, (uint64_t)c->window), at);
+        rc = got > 0 ? rewrite_differences(rd, c, at, (size_t)got) : got;
     }
+    return rc;
+}
+
+// The first sync may report an old error. The second one counts (S8).
+static int sync_file(struct ring_reader *rd, struct comparison *c)
+{
+    int old = fio_fsync(c->cached, false);
+    int rc = old == -EIO ? 0 : old;
+    uint32_t before = rd->rewritten;
+    for (uint32_t i = 0; i < rd->needed_n && !rc && !SL_CANARY(RING_SYNC_BELIEVED); i++)
+        if (rd->needed[i].number == rd->number)
+            rc = compare_range(rd, c, &rd->needed[i]);
+    return !rc && (old || rd->rewritten > before) ? fio_fsync(c->cached, false) : rc;
+}
+
+int ring_reader_sync(struct ring_reader *rd, size_t window)
+{
+    struct comparison c = {.window = SL_ALIGN_UP(window / 2 + 1, (size_t)IO_BLOCK)};
+    c.disk = aligned_alloc(IO_BLOCK, c.window);
+    int rc = c.disk ? reserve(rd, c.window) : -ENOMEM;
+    close_file(rd);
+    for (uint32_t i = 0; i < rd->numbers_n && !rc; i++) {
+        rd->number = rd->numbers[i];
+        set_path(rd, rd->number);
+        c.cached = fio_open(rd->path, IO_RDWR, 0);
+        c.direct = c.cached < 0 ? c.cached : fio_open(rd->path, IO_RDONLY | IO_DIRECT, 0);
+        rc = c.direct < 0 ? c.direct : sync_file(rd, &c);
+        if (c.direct >= 0)
+            (void)fio_close(c.direct);
+        if (c.cached >= 0)
+            (void)fio_close(c.cached);
+    }
+    free(c.disk);
     return rc ? rc : fio_sync_dir(rd->dir);
 }
 
@@ -176,5 +248,6 @@ void ring_reader_close(struct ring_reader *rd)
 {
     close_file(rd);
     free(rd->numbers);
+    free(rd->needed);
     free(rd->buf);
 }

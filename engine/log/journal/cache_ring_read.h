@@ -11,6 +11,12 @@
 #include "engine/io/fiber.h"
 #include "engine/log/journal/cache_ring_format.h"
 
+// Whole blocks of one file.
+struct ring_range {
+    uint64_t number;
+    uint32_t from, to;
+};
+
 struct ring_reader {
     // in
     const char *dir; // the journal directory
@@ -20,7 +26,9 @@ struct ring_reader {
     char path[SL_PATH_BYTES]; // of the last file that was tried
     uint64_t *numbers;        // of the files, ascending, after ring_reader_list
     uint32_t numbers_n, numbers_cap;
-    uint32_t unreadable; // blocks
+    struct ring_range *needed; // ring_reader_need
+    uint32_t needed_n, needed_cap;
+    uint32_t unreadable, rewritten; // blocks
     bool is_open;
     io_file handle;
     uint64_t number; // of the open file
@@ -38,8 +46,12 @@ int ring_reader_scan(struct ring_reader *rd, size_t window, ring_entry_fn fn, vo
 // An entry that a scan has found; it is valid until the next call. -EIO: it cannot be read, or does not verify any more.
 int ring_reader_get(struct ring_reader *rd, uint64_t number, uint32_t at, uint32_t size,
                     struct ring_entry *e);
-// Makes the listed files and their names durable.
-int ring_reader_sync(struct ring_reader *rd);
+// During a scan: the entry of `size` bytes that it has just found is to be made durable.
+int ring_reader_need(struct ring_reader *rd, uint32_t at, uint32_t size);
+// Makes the needed entries durable, with the names of their files. After a failed write-back the kernel keeps the pages, takes them for
+// clean, and reports that to one sync, perhaps an earlier start's. So the blocks are compared with the disk, `window` bytes at a time, and
+// those that differ are written again. The others are not: a power failure could tear what an earlier start has relied on (S5).
+int ring_reader_sync(struct ring_reader *rd, size_t window);
 void ring_reader_close(struct ring_reader *rd);
 
 #endif

@@ -69,7 +69,7 @@ static int note_entry(void *arg, const struct ring_entry *e, uint32_t at)
                                                 .at = at,
                                                 .size = ring_entry_size(e->head_bytes, e->bytes) & INT32_MAX};
     x->noted++;
-    return 0;
+    return ring_reader_need(&x->rd, at, l->items[l->items_n - 1].size);
 }
 
 // ---- entries ------------------------------------------------------------------------------------------------------------
@@ -152,7 +152,7 @@ static int read_ring(struct ring_replay *x, size_t window, char *err, size_t cap
     rc = rc ? rc : ring_reader_scan(&x->rd, window, note_entry, x);
     SL_POINT("ring-scanned");
     // Recovery rewrites blocks whose earlier bytes only the ring has, and a power failure may tear them (S5).
-    int unsynced = !rc && x->noted && !SL_CANARY(RING_NOT_SYNCED) ? ring_reader_sync(&x->rd) : 0;
+    int unsynced = !rc && x->noted && !SL_CANARY(RING_NOT_SYNCED) ? ring_reader_sync(&x->rd, window) : 0;
     if (unsynced)
         return failed(&x->rd, unsynced, "sync", err, cap);
     for (struct replay_log *l = replay_logs(x->r); l && x->noted && !rc; l = l->hh.next)
@@ -174,6 +174,11 @@ int replay_ring_read(struct replay *r, const struct replay_source *from, uint32_
                "unreadable blocks in the cache ring: records that were not synced may be lost dir=%s "
                "shard=%u blocks=%u",
                from->dir, shard, x.rd.unreadable);
+    if (x.rd.rewritten)
+        sl_log(SL_WARN, "replay",
+               "a write-back of the cache ring had failed: its blocks were written again dir=%s shard=%u "
+               "blocks=%u",
+               from->dir, shard, x.rd.rewritten);
     if (!rc && x.rd.numbers_n)
         sl_log(
             SL_INFO, "replay",

@@ -186,8 +186,8 @@ void store_checkpoint_path(const struct store *s, uint32_t shard, char *out, siz
 // removes, so that recovery and the next life's first files find room. 0, -ENOSPC: there is none now, or -errno.
 int store_make_ballast(struct store *s, uint64_t bytes);
 // Fiber, before the journals open. On a nearly full disk it takes the space for such a ballast and its spare part now, if `beside` bytes
-// stay free. Otherwise the journals' further files would take it.
-void store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside);
+// stay free. Otherwise the journals' further files would take it. 0, also without that space, or -EIO.
+int store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside);
 // Fiber, any thread. That shard's first checkpoint would now take `bytes`. The ballast grows for it, if there is space.
 void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes);
 // Fiber, any thread. Frees `bytes` of it for a small write on a full disk that leads to free space: of its spare part and half of the rest,

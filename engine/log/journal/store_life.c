@@ -314,6 +314,8 @@ static int resize_ballast(struct store *s, uint64_t borrowed)
     rc = rc ? rc : fio_fsync(f, false); // some file systems free blocks only then
     if (!rc)
         s->borrowed = borrowed;
+    if (rc == -EIO) // it may have lost other files' bytes too (S8)
+        store_fail(s, rc);
     (void)fio_close(f);
     return rc;
 }
@@ -374,14 +376,14 @@ static void add_spare(struct store *s)
 }
 
 // Only an allocation tells how much fits: XFS frees the last run's files when it needs their blocks.
-void store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside)
+int store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside)
 {
     char path[SL_PATH_BYTES];
     store_journal_path(s, BALLAST_FILE, path);
     s->claimed = false;
     io_file f = has_ample_space(s) ? -1 : fio_open(path, IO_RDWR | IO_CREATE, 0600);
     if (f < 0)
-        return;
+        return f == -EIO ? f : 0;
     s->ballast_base = bytes;
     bytes = ballast_wanted(s);
     int rc = fio_fallocate(f, 0, bytes + SPARE_BYTES + beside);
@@ -390,9 +392,10 @@ void store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside)
     (void)fio_close(f);
     s->claimed = !rc && !cut && !synced;
     if (!s->claimed)
-        return;
+        return rc == -EIO || cut == -EIO || synced == -EIO ? -EIO : 0;
     s->ballast_needed = bytes;
     s->ballast = bytes + SPARE_BYTES;
+    return 0;
 }
 
 int store_make_ballast(struct store *s, uint64_t bytes)
@@ -420,7 +423,8 @@ int store_make_ballast(struct store *s, uint64_t bytes)
     s->ballast = rc ? 0 : bytes + spare;
     if (!rc && !spare)
         add_spare(s);
-    return rc ? rc : rc2;
+    rc = rc ? rc : rc2;
+    return rc ? rc : store_failed(s);
 }
 
 void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes)

@@ -38,6 +38,9 @@ struct store {
     _Atomic uint64_t ballast_needed;                // the part of `ballast` that is not spare
     _Atomic int failed;
     _Atomic uint32_t bulk_syncs; // calls of syncfs in flight (bulk.c)
+    _Atomic uint32_t bulks;      // that were entered, and have not ended
+    _Atomic bool bulk_entering;  // one fiber at a time
+    _Atomic uint64_t unsynced;   // bulk_note_unsynced
 };
 
 // <dir>/<name> and <journal dir>/<name>; out has SL_PATH_BYTES bytes.

@@ -58,6 +58,7 @@ void segment_free(struct segment *s)
 {
     segment_forget_memory(s);
     segment_not_idle(s);
+    segment_note_unsynced(s, false);
     if (s->trash)
         trash_unread(s->trash);
     files_closed(s);

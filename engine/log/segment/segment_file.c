@@ -356,6 +356,13 @@ static void pad_in_place(struct segment *s, uint32_t from, uint32_t to)
     }
 }
 
+void segment_note_unsynced(struct segment *s, bool unsynced)
+{
+    if (s->unsynced != unsynced)
+        (unsynced ? bulk_note_unsynced : bulk_note_synced)(s->log->env->store);
+    s->unsynced = unsynced;
+}
+
 int segment_write(struct segment *s, uint32_t upto)
 {
     uint32_t from = SL_ALIGN_DOWN(s->flushed, (uint32_t)IO_BLOCK),
@@ -381,6 +388,7 @@ int segment_write(struct segment *s, uint32_t upto)
     }
     files_used(s);
     s->writing = true;
+    segment_note_unsynced(s, true);
     SL_ASSERT(!s->cov_n || s->wb_end <= s->cov[0].from);
     struct shortage_wait wait = {0};
     do
@@ -418,6 +426,8 @@ int segment_sync(struct segment *s)
         rc = segment_sync_file(s, true);
     if (!rc)
         s->synced = upto;
+    if (!rc && s->flushed == upto && !s->writing)
+        segment_note_unsynced(s, false);
     return rc;
 }
 
@@ -463,6 +473,7 @@ int segment_cut(struct segment *s, bool sync)
     if (!rc) {
         s->allocated = s->size;
         s->synced = s->size;
+        segment_note_unsynced(s, false);
     }
     // The end of a deleted topic may never have been written.
     return !rc && s->reuse.marked && s->flushed == s->size ? segment_unmark(s) : rc;

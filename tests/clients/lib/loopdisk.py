@@ -1,8 +1,13 @@
 """File systems in a file, mounted through a loop device. Needs root and the programs that make them."""
 
+import ctypes
 import os
+import pathlib
+import re
 import subprocess
 import time
+
+from .wait import wait_until
 
 IMAGE = 160 << 20
 COW_IMAGE = 512 << 20  # neither btrfs nor XFS is made smaller as people have them
@@ -91,3 +96,40 @@ class Disk:
         while int(command("blockdev", "--getsize64", self.loop)) > 1 << 20:
             os.truncate(self.image, 1 << 20)
             command("losetup", "--set-capacity", self.loop)
+
+
+class ThinDisk(Disk):
+    """An ext4 on a volume that takes its blocks from a pool, which is a tmpfs."""
+
+    def __init__(self, root):
+        root.mkdir()
+        super().__init__(root, size=COW_IMAGE)
+        self.pool = root / "pool"
+        self.image = self.pool / "disk.img"
+
+    def up(self):
+        self.pool.mkdir()
+        command("mount", "-t", "tmpfs", "-o", f"size={2 * self.size}", "tmpfs", self.pool)
+        super().up()
+
+    def down(self):
+        super().down()
+        subprocess.run(["umount", "--lazy", str(self.pool)], capture_output=True, check=False)
+
+    def fail_write_back(self, path):
+        """The pool is full while the kernel writes back that file. Nobody has been told of the error yet."""
+        with open(path, "r+b") as f:  # so that its blocks are known
+            os.posix_fallocate(f.fileno(), 0, path.stat().st_size)
+        extents = re.findall(r"^ *\d+: +\d+\.\. *\d+: +(\d+)\.\. *\d+: +(\d+):", command("filefrag", "-v", "-b4096", path), re.MULTILINE)
+        command("fallocate", "--length", self.size, self.image)  # so that no other write fails
+        for first, blocks in extents:
+            command("fallocate", "--punch-hole", "--offset", int(first) * 4096, "--length", int(blocks) * 4096, self.image)
+        pool = os.statvfs(self.pool)
+        command("mount", "-o", f"remount,size={(pool.f_blocks - pool.f_bfree) * pool.f_frsize}", self.pool)
+        start_writing, whole = 2, ctypes.c_int64(0)  # sync_file_range(2): to wait would take the error
+        with open(path, "rb") as f:
+            if ctypes.CDLL(None).sync_file_range(f.fileno(), whole, whole, start_writing):
+                raise OSError(f"sync_file_range of {path} failed")
+        in_flight = pathlib.Path("/sys/block", pathlib.Path(self.loop).name, "inflight")
+        wait_until(lambda: in_flight.read_text().split() == ["0", "0"], 60, "the write-back to end")
+        command("mount", "-o", f"remount,size={2 * self.size}", self.pool)

@@ -110,6 +110,81 @@ static void a_failed_sync_is_the_end(struct broker *b)
 }
 T_SIM(a_failed_sync_is_the_end, 3)
 
+// ---- another program's write error ------------------------------------------------------------------------------------------
+static void write_back_unsynced(struct broker *b)
+{
+    produce_some(b, T_PARTS);
+    for (int i = 0; i < T_PARTS; i++)
+        assert_int_equal(log_write_back(t_log(b, 0, i), false), 0);
+    assert_true(log_has_unsynced(t_log(b, 0, 0)));
+    fiber_sleep(T_SECOND / 10); // until the disk counts as one without commits
+}
+
+static void create_second(struct broker *b)
+{
+    struct log_config c = small();
+    assert_int_equal(t_open(b, 1, "second", T_PARTS, &c), 0);
+}
+
+// It comes before a creation, a start and a clean shutdown. The power fails after each, so what was synced singly has to last.
+static void old_error_ends_nothing(struct broker *b)
+{
+    b->cfg.bulk_logs = 1;
+    t_boot_ok(b);
+    t_run(b, open_part);
+    t_run(b, write_back_unsynced);
+    sim_disk_fail_other_write(b->host);
+    t_run(b, create_second);
+    t_crash(b, true);
+    sim_disk_fail_other_write(b->host);
+    t_boot_ok(b);
+    t_crash(b, true);
+    t_boot_ok(b);
+    t_run(b, write_back_unsynced);
+    sim_disk_fail_other_write(b->host);
+    assert_int_equal(t_stop(b), 0);
+    sim_power_cut(b->host);
+    t_boot_ok(b);
+    assert_int_equal(b->kind, STORE_CLEAN);
+    t_run(b, verify_part);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(old_error_ends_nothing, 8)
+
+static void write_during_probe(void *store)
+{
+    while (!bulk_is_syncing(store))
+        fiber_sleep(1000);
+    bulk_note_unsynced(store);
+    bulk_note_synced(store);
+}
+
+static void probe_beside_writers(struct broker *b)
+{
+    struct bulk bulk;
+    fiber_sleep(T_SECOND);
+    sim_disk_fail_other_write(b->host);
+    bulk_note_unsynced(b->store);
+    bulk_begin(&bulk, b->store, 1, 1);
+    uint64_t before = syncs(b);
+    assert_false(bulk_enter(&bulk, BULK_PROBE_OR_END));
+    assert_int_equal(syncs(b), before);
+    bulk_note_synced(b->store);
+    bulk_begin(&bulk, b->store, 1, 1);
+    assert_non_null(fiber_spawn(b->r, write_during_probe, b->store, 0));
+    assert_false(bulk_enter(&bulk, BULK_PROBE_OR_END));
+    assert_int_equal(store_failed(b->store), -EIO);
+}
+
+// There is no probe beside unsynced bytes, and one that fails is fatal if any were written meanwhile (S8).
+static void probe_passes_over_no_loss(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, probe_beside_writers);
+    t_crash(b, false);
+}
+T_SIM(probe_passes_over_no_loss, 9)
+
 // ---- beside commits ---------------------------------------------------------------------------------------------------------
 enum { WIDE = 600, MS = 1000 * 1000 };
 static const struct sl_uuid WIDE_ID = {{9}};
@@ -235,6 +310,7 @@ static void produce_beside_long_syncfs(struct broker *b)
         assert_int_equal(t_produce(b, 0, 0, &spec, NULL), 0);
     fiber_sleep(T_SECOND);
     bulk_begin(&bulk, b->store, 1, 1);
+    assert_true(bulk_enter(&bulk, BULK_NO_PROBE));
     sim_disk_slow_drive(b->host, 0, 10 * T_SECOND);
     assert_non_null(fiber_spawn(b->r, end_bulk, &bulk, 0));
     fiber_sleep(MS);
@@ -263,6 +339,8 @@ int main(void)
         T_BOTH_ENTRIES(made_and_closed),
         cmocka_unit_test(power_goes_behind),
         T_SIM_ENTRY(a_failed_sync_is_the_end),
+        T_SIM_ENTRY(old_error_ends_nothing),
+        T_SIM_ENTRY(probe_passes_over_no_loss),
         T_SIM_ENTRY(one_sync_without_commits),
         T_SIM_ENTRY(commits_go_first),
         T_SIM_ENTRY(commits_begin_meanwhile),

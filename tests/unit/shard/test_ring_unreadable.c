@@ -1,4 +1,5 @@
-// A start that cannot read a cache ring (S20). The canary ring-unreadable-skipped has the disk that is away for a while.
+// A start that cannot read a cache ring (S20), or whose write-back had failed.
+// The canary ring-unreadable-skipped has the disk that is away for a while.
 #include "tests/rig/shard.h"
 
 #include "engine/base/text.h"
@@ -44,8 +45,26 @@ static void bad_sector_of_the_ring_stops_no_start(struct broker *b)
 }
 T_SIM(bad_sector_of_the_ring_stops_no_start, 1)
 
+static void verify_both(struct broker *b)
+{
+    t_verify_all(b, false);
+}
+
+static void failed_write_back_stops_no_start(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, write_both);
+    t_crash(b, false);
+    sim_disk_fail_write_back(b->host);
+    t_boot_ok(b);
+    t_run(b, verify_both);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(failed_write_back_stops_no_start, 2)
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {T_SIM_ENTRY(bad_sector_of_the_ring_stops_no_start)};
+    const struct CMUnitTest tests[] = {T_SIM_ENTRY(bad_sector_of_the_ring_stops_no_start),
+                                       T_SIM_ENTRY(failed_write_back_stops_no_start)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
