@@ -502,7 +502,7 @@
     X(SHARE_LETTERS_UNCOPIED, "sluice_share_dead_letters_uncopied_total", "", COUNTER, "records", \
       "Dead letters that lack the requested copy of key and value: the record was gone, unreadable or too large") \
     X(SHARE_LETTERS_DROPPED, "sluice_share_dead_letters_dropped_total", "", COUNTER, "records", \
-      "Records archived without a dead letter, because the topic was invalid or refused the write, or share.version is below 2") \
+      "Records archived without a dead letter, because the topic refused that letter or was unset, or share.version is below 2") \
     X(SHARE_LETTER_WRITES, "sluice_share_dead_letter_writes_total", "", COUNTER, "requests", \
       "Writes to dead-letter topics") \
     X(SHARE_LETTER_WRITES_FAILED, "sluice_share_dead_letter_writes_failed_total", "", COUNTER, "requests", \

@@ -183,27 +183,34 @@ void share_part_skipped_letters(struct share_part *p, uint64_t records)
                  (unsigned long long)records, topic, why);
 }
 
-// A lasting error concerns the records below offset `end`. Too few brokers for a new topic may pass, as may a wrong clock.
-// An outage has no time limit: the window bounds the letters that wait, and an operator can unset the group's topic.
-static void fail(struct share_writer *w, int16_t error, int64_t end)
+// The topic takes no letter now. That has no time limit: the window bounds the letters that wait, and an operator can repair the topic, or
+// unset it in the group.
+static void delay(struct share_writer *w, const char *why)
 {
-    bool passes =
-        kerr_retriable(error) || error == KERR_INVALID_REPLICATION_FACTOR || error == KERR_INVALID_TIMESTAMP;
-    if (!passes || SL_CANARY(SHARE_LETTER_NOT_RETRIED)) {
-        drop(w, end, kerr_name(error));
-        return;
-    }
     retry_later(w, &w->part->letters.failed_writes);
     if (w->part->letters.failed_writes <= PAUSE_DOUBLINGS)
         return;
-    note_failure(w->net, RECENT_DELAYED_LETTERS, 1,
-                 error == KERR_NOT_ENOUGH_REPLICAS ? "the dead-letter topic is below its min.insync.replicas"
-                                                   : kerr_name(error));
+    note_failure(w->net, RECENT_DELAYED_LETTERS, 1, why);
     SL_LOG_EVERY(
         10000, SL_WARN, "share",
         "dead letters are delayed, which can stop the group: repair the topic, or delete the group's "
         "errors.deadletterqueue.topic.name to drop them; group=%s partition=%s-%d topic=%s error=%s",
-        w->letters.group, w->source, w->letters.partition, w->set.letter_topic, kerr_name(error));
+        w->letters.group, w->source, w->letters.partition, w->set.letter_topic, why);
+}
+
+// One letter that can never be written must neither stop the group, nor take the others of its batch along.
+static void fail(struct share_writer *w, int16_t error, int64_t end)
+{
+    bool of_a_letter = error == KERR_INVALID_RECORD || error == KERR_MESSAGE_TOO_LARGE ||
+                       error == KERR_RECORD_LIST_TOO_LARGE;
+    if (of_a_letter && w->letters.batch.count > 1)
+        w->part->letters.singly_below = end;
+    else if (of_a_letter || SL_CANARY(SHARE_LETTER_NOT_RETRIED))
+        drop(w, end, kerr_name(error));
+    else if (error == KERR_NOT_ENOUGH_REPLICAS)
+        delay(w, "the dead-letter topic is below its min.insync.replicas");
+    else
+        delay(w, kerr_name(error));
 }
 
 // ---- the topic -------------------------------------------------------------------------------------------------------
@@ -413,7 +420,10 @@ static void attempt(struct share_writer *w)
     const struct meta_topic *t = meta_find_topic(img, w->set.letter_topic, strlen(w->set.letter_topic));
     const char *refusal = topic_refusal(net_config(w->net), w->set.letter_topic, t);
     if (refusal) {
-        drop(w, INT64_MAX, refusal);
+        if (w->set.letter_topic[0])
+            delay(w, refusal);
+        else
+            drop(w, INT64_MAX, refusal);
         return;
     }
     int32_t partition = t && t->partitions_n ? w->letters.partition % (int32_t)t->partitions_n : -1;
@@ -482,6 +492,10 @@ static void start_writer(struct share_part *p)
                                         .due_n = share_window_due(&p->window, w->due, ranges),
                                         .reserve = reserve_for_batch,
                                         .arg = w};
+    if (w->letters.due_n && w->due->first < p->letters.singly_below) {
+        w->letters.due_n = 1;
+        w->due->last = w->due->first;
+    }
     w->transcoder.host = (struct transcode_host){.reserve = reserve_for_read,
                                                  .pause = yield_if_due,
                                                  .arg = w,

@@ -115,6 +115,7 @@ struct share_part {
         uint64_t pause_until;                 // ns
         uint32_t failed_reads, failed_writes; // in a row
         uint64_t read_deadline;               // ns; set by the first failed read; 0: none has failed
+        int64_t singly_below;                 // an offset: the topic has refused one of the letters below it
     } letters;
 };
 
