@@ -26,6 +26,9 @@ void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t t
     s->term = term;
     s->looked = now;
     for (uint32_t i = 0; i < img->brokers_n; i++) {
+        // A controller that stops without a quorum appends its own broker's fencing, and commits that only when it is restarted.
+        if (img->brokers[i].fenced && img->brokers[i].id == img->node_id)
+            session_of(s, img->node_id)->expected_until = now + term;
         if (img->brokers[i].fenced)
             continue;
         struct session *x = session_of(s, img->brokers[i].id);

@@ -108,35 +108,48 @@ def fragile_writers(ctx):
     c.stop()
 
 
-def stop_node_by_node(c, topic):
+def stop_node_by_node(c, nodes):
     """Returns the offset of a record that only the last node has."""
-    c.create(topic, 1, c.nodes)
-    for n in c.nodes[:2]:
+    *others, last = nodes
+    c.create("t", 1, nodes)
+    for n in others:
         n.stop()
-    c.until(lambda: c.partitions(topic, c.node(3))[0].isr == [3], "the last node to be alone in sync")
-    offset = c.at_leader(topic, 0, lambda link: link.produce(topic, 0, batch.encode([b"last"]), acks=1)).base_offset
-    c.node(3).stop()
+    c.until(lambda: c.partitions("t", last)[0].isr == [last.id], "the last node to be alone in sync")
+    offset = c.at_leader("t", 0, lambda link: link.produce("t", 0, batch.encode([b"last"]), acks=1)).base_offset
+    last.stop()
     return offset
 
 
-def whole_cluster(ctx, reboots=False):
-    """The last node stops without a quorum, and starts last. It keeps what it has acknowledged with acks=1."""
-    c = three(ctx, {"broker.session.timeout.ms": LIMIT * 1000})
-    offset = stop_node_by_node(c, "t")
-    if reboots:  # the file ends with the kernel's boot id
-        path = c.node(3).data / "sluice.incarnation"
-        path.write_text(path.read_text().rpartition(" ")[0] + " 0-0\n")
-    for n in c.nodes[:2]:
+def start_two_first(c, nodes, offset):
+    for n in nodes:
         n.spawn()
-    c.until(lambda: all(n.serving() for n in c.nodes[:2]), "two nodes to serve")
+    c.until(lambda: all(n.serving() for n in nodes), "two nodes to serve")
     c.start()
     same(offset + 1, c.write("t", b"next"), "offset of the next record")
     same(b"last", c.read("t", offset), "the last record before the stop")
     c.stop()
 
 
+def whole_cluster(ctx, reboots=False):
+    """The last node stops without a quorum, and starts last. It keeps what it has acknowledged with acks=1."""
+    c = three(ctx, {"broker.session.timeout.ms": LIMIT * 1000})
+    offset = stop_node_by_node(c, c.nodes)
+    if reboots:  # the file ends with the kernel's boot id
+        path = c.node(3).data / "sluice.incarnation"
+        path.write_text(path.read_text().rpartition(" ")[0] + " 0-0\n")
+    start_two_first(c, c.nodes[:2], offset)
+
+
 def whole_cluster_reboots(ctx):
     whole_cluster(ctx, reboots=True)
+
+
+def whole_cluster_in_reverse(ctx):
+    """The last node is the active controller. It has appended its own fencing, which is committed only at the next start."""
+    c = three(ctx, {"broker.session.timeout.ms": LIMIT * 1000})
+    last = c.active()
+    nodes = [*(n for n in c.nodes if n is not last), last]
+    start_two_first(c, nodes[1:], stop_node_by_node(c, nodes))
 
 
 def under_kafka(ctx):
@@ -170,4 +183,4 @@ def beside_kafka(ctx):
 
 
 CASES = [lingers, quick, fragile_writers, whole_cluster]
-LONG = [whole_cluster_reboots, under_kafka, beside_kafka]
+LONG = [whole_cluster_reboots, whole_cluster_in_reverse, under_kafka, beside_kafka]

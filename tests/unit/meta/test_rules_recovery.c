@@ -345,6 +345,19 @@ static void test_the_last_leader_is_awaited_and_elected(void **state)
     }
 }
 
+static void test_a_new_controller_awaits_its_own_broker(void **state)
+{
+    begin(true, "2");
+    for (int32_t id = 1; id <= 3; id++)
+        beat(id, FENCE);
+    m->image->pub.node_id = 3;
+    fail_over();
+    beat(2, SERVE);
+    assert_int_equal(part(0)->leader, NO_LEADER);
+    beat(3, SERVE);
+    assert_int_equal(part(0)->leader, 3);
+}
+
 static void test_but_only_until_its_old_session_ends(void **state)
 {
     restart_last_leader("false");
@@ -522,6 +535,7 @@ int main(void)
         cmocka_unit_test_teardown(test_reports_of_an_earlier_run_do_not_count, end),
         cmocka_unit_test_teardown(test_an_empty_replica_waits_one_session_for_the_others, end),
         cmocka_unit_test(test_the_last_leader_is_awaited_and_elected),
+        cmocka_unit_test_teardown(test_a_new_controller_awaits_its_own_broker, end),
         cmocka_unit_test_teardown(test_but_only_until_its_old_session_ends, end),
         cmocka_unit_test_teardown(test_nor_after_a_loss_or_against_the_operator, end),
         cmocka_unit_test_teardown(test_preferred_leaders_return_once_after_an_outage, end),

@@ -12,6 +12,7 @@ static struct model models[PARTS];
 static struct sl_rand dice;
 static uint64_t seed, unclean_seen, elr_seen;
 static bool disks_fail;
+static uint64_t first_session_ends; // of a controller that has taken over; 0: that is past
 
 #define CHECK(rule)                                                                                          \
     do {                                                                                                     \
@@ -65,6 +66,13 @@ static uint32_t silent(void)
     return all;
 }
 
+static bool awaits_own_broker(const struct meta_partition *p)
+{
+    int32_t own = image()->node_id;
+    return now < first_session_ends && broker(own)->fenced && !p->isr_n && ids_have(IDS(p, elr), own) &&
+           ids_equal(IDS(p, last_known_elr), LIST(own));
+}
+
 // Checks a partition after a step; then its leader acknowledges a record, if it may.
 static void check(int32_t index, bool unclean_asked)
 {
@@ -80,7 +88,7 @@ static void check(int32_t index, bool unclean_asked)
     CHECK(!((isr | elr) & ~x->whole) && !(isr & elr));
     CHECK(disks_fail || (isr | elr));
     CHECK(ids_within(IDS(p, adding), IDS(p, replicas)) && ids_within(IDS(p, removing), IDS(p, replicas)));
-    CHECK(p->leader < 0 ? !((isr | elr) & usable(p) & ~silent())
+    CHECK(p->leader < 0 ? !((isr | elr) & usable(p) & ~silent()) || awaits_own_broker(p)
                         : (isr & 1u << p->leader) && !(isr & ~usable(p)));
     CHECK(p->leader_epoch >= x->epoch + (p->leader != x->leader));
     x->leader = p->leader;
@@ -118,6 +126,12 @@ static void broker_step(int32_t id)
         models[i].whole &= ~(1u << id);
 }
 
+static void take_over(void)
+{
+    sessions_begin(&sessions, image(), 9 * SECOND, now);
+    first_session_ends = now + 9 * SECOND;
+}
+
 static void step(void)
 {
     int32_t what = below(24), id = below(BROKERS), index = below(PARTS);
@@ -132,12 +146,16 @@ static void step(void)
         set_min_isr((const char *[]){"1", "2", "3"}[below(3)]);
     else if (what == 6)
         assign(index, id, dir_of(id, (uint64_t)below(2)));
-    else if (what == 7) // another controller takes over
-        sessions_begin(&sessions, image(), 9 * SECOND, now);
+    else if (what == 7)
+        take_over();
     else if (what < 15)
         broker_step(id);
     else
         toggle(index, id);
+    if (first_session_ends && now >= first_session_ends) {
+        DECIDE(rule_leaderless(&d));
+        first_session_ends = 0;
+    }
     for (int32_t i = 0; i < PARTS; i++)
         check(i, unclean && i == index);
 }
@@ -173,6 +191,7 @@ static void test_no_history_loses_a_record(void **state)
     uint64_t seeds = asked ? strtoull(asked, NULL, 10) : 100;
     for (seed = 0; seed < seeds; seed++) {
         sl_rand_seed(&dice, seed);
+        first_session_ends = 0;
         bool elr = seed % 4 != 0;
         disks_fail = seed % 4 == 1 || seed % 8 == 4;
         overhear = seed % 25 == 0 ? decide_damaged : NULL;
