@@ -311,6 +311,33 @@ static int write_note(struct log *l, struct log_keeping *k)
     return rc;
 }
 
+// Kafka loads these directories too, and takes the zeros of allocated space for damage.
+static bool needs_cut(const struct segment *s)
+{
+    return s && s->name == SEG_NAMED && (s->allocated != s->size || s->reuse.marked);
+}
+
+// Truncating a file writes its last block again, which the journal can restore only until the fence (S5). This does not wait for a
+// roll or for a full journal, since those may wait for the deletion's space. put_in_keeping then truncates the file.
+static int cut_before_fence(struct log *l)
+{
+    if (l->space_lock.held || !journal_room(l->env->journal, 0) || !gate_enter(&l->gate))
+        return 0;
+    fiber_lock(&l->space_lock);
+    fiber_lock(&l->io_lock);
+    struct segment *s = log_active(l);
+    int rc = l->env->failed;
+    if (!rc && needs_cut(s) && s->flushed == s->size && l->durable.offset == l->appended.offset) {
+        rc = log_hold_tail(l, s, true);
+        rc = rc ? rc : log_fence_wait(l, s->tail_sequence, reactor_now(l->env->r) + LOG_FENCE_WAIT_NS);
+        rc = rc ? rc : segment_cut(s, true);
+    }
+    fiber_unlock(&l->io_lock);
+    fiber_unlock(&l->space_lock);
+    gate_leave(&l->gate);
+    return rc;
+}
+
 int log_write_for_keeping(struct log *l, struct log_keeping *k)
 {
     SL_ASSERT(log_is_claimed(l, LOG_OP_DELETE));
@@ -323,17 +350,16 @@ int log_write_for_keeping(struct log *l, struct log_keeping *k)
     if (rc)
         sl_log(SL_WARN, "log", "the last records of a deleted topic are not kept partition=%s-%d error=%s",
                l->topic, l->partition, strerror(-rc));
+    else if (cut_before_fence(l) == -EIO || l->env->failed)
+        return -EIO;
     return !SL_CANARY(KEPT_NOTED_LATE) && write_note(l, k) == -EIO ? -EIO : 0;
 }
 
-// Kafka loads these directories too, and takes the zeros of allocated space for damage. Truncating them writes the last block again,
-// so it has to follow the fence (S5).
 static int put_in_keeping(struct log *l, struct log_keeping *k, char *gone, size_t cap)
 {
     int rc = ahead_drop(l);
     for (uint32_t i = l->finished_n; i < l->segments_n && !rc; i++)
-        if (l->segments[i]->name == SEG_NAMED &&
-            (l->segments[i]->allocated != l->segments[i]->size || l->segments[i]->reuse.marked))
+        if (needs_cut(l->segments[i]))
             rc = segment_cut(l->segments[i], true);
     rc = rc ? rc : write_note(l, k);
     free_aside_path(l, &l->topic_id, "delete", gone, cap);

@@ -150,6 +150,8 @@ static void crash_in_deletion(struct stage *s, const char *nodes)
         !sim_disk_create(stage_node(s, 1)->host, "/data/w-0/" DELETED_FILE)); // as from an earlier deletion
     struct stage_call *call = begin_deletion(s, 1, TOPICS);
     run_to_point(s, "deletion-fenced", 1 + run_below(s->r, 2));
+    if (run_below(s->r, 3) == 2) // or in the middle of the next log
+        sim_run(s->r->w, run_below(s->r, 1500) * (MS / 1000), NULL, NULL);
     crash(s);
     (void)stage_await_answer(call);
     for (uint32_t n = run_below(s->r, 3); n; n--) {
