@@ -101,7 +101,6 @@ struct topic {
     bool listed;    // it is part of the status
     bool compacted; // at the source, or that is not known
     bool purged;    // its log start follows the source's
-    bool warned;    // of a filler
     int64_t delete_retention_ms;
     int64_t late;
     struct trouble of_catalog, of_source; // set by topics.c and by positions.c

@@ -294,12 +294,6 @@ static void skip_to(struct mirror *m, struct part *p, int64_t start)
     p->skip_unsaved = !SL_CANARY(MIRROR_SKIP_UNSAVED);
     mirror_part_reset(m, p);
     mirror_wake(m, &m->report_alarm, 0);
-    if (!p->topic->warned)
-        sl_log(SL_WARN, "mirror",
-               "offsets that the source has deleted get transaction markers, which kafka-go delivers as "
-               "records partition=%s-%d",
-               p->topic->name, p->index);
-    p->topic->warned = true;
 }
 
 // A new leader refuses ListOffsets until its high watermark is at least that of the old one (KIP-207), so a lower end is a loss.

@@ -90,6 +90,10 @@ static void fetch_finish(struct fetch_state *st)
         fetch_convert(st, converted);
         return;
     }
+    if (sl_unlikely(st->hides_fillers) && fetch_hide_fillers(st)) {
+        converted(st, FETCH_WAIT_AGAIN);
+        return;
+    }
     for (uint32_t i = 0; i < st->groups_n; i++)
         if (st->groups[i].pins)
             pace_note_pins(&r->pins, st->groups[i].kept->f.scarce);
@@ -386,6 +390,7 @@ static void limits_set(struct fetch_state *st, const struct kp_fetch_request *m)
     st->max_bytes = (uint32_t)SL_MAX(SL_MIN((int64_t)m->max_bytes, own), 0);
     st->min_bytes = SL_MIN((uint32_t)SL_MAX(m->min_bytes, 0), SL_MIN(st->max_bytes, (uint32_t)MIN_BYTES_MAX));
     st->read_committed = m->isolation_level == API_READ_COMMITTED;
+    st->hides_fillers = fetch_must_hide_fillers(st->r, m);
 }
 
 static inline void rounds_begin(struct fetch_state *st, bool may_wait)

@@ -86,7 +86,9 @@ struct fetch_state {
     uint32_t groups_n;
     uint32_t max_bytes, min_bytes, total;
     bool read_committed;
-    bool misled; // a partition is not served here, and its reader should hear that at once
+    bool misled;        // a partition is not served here, and its reader should hear that at once
+    bool hides_fillers; // kafka-go would deliver them as records
+    int64_t hidden;     // the offsets of those that it has passed
     struct shard_reader who;
     bool as_node;          // its replica id is no consumer's
     uint64_t acls_version; // by which its parts were allowed
@@ -166,6 +168,11 @@ void fetch_authorize(struct fetch_state *st);
 void fetch_release_pins(struct req *r);
 // Down-converts what the last round brought, and calls `done`, at once or later. The pins must last until then.
 void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, enum fetch_next next));
+
+// Whether the request is that of a client that would deliver fillers as records.
+bool fetch_must_hide_fillers(const struct req *r, const struct kp_fetch_request *m);
+// Ends the records of the last round before the first filler. True: they begin with one, so the offset has moved, and a round is due.
+bool fetch_hide_fillers(struct fetch_state *st);
 // Responds with what the last round brought; the session, if any, is let go.
 void fetch_respond(struct fetch_state *st);
 void fetch_respond_error(struct fetch_state *st, int16_t error);

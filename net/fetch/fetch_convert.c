@@ -2,7 +2,8 @@
 // format 0 up to version 1, and otherwise of format 1. The shards' pins are not needed afterwards.
 //
 // Transaction markers, and batches that compaction has emptied, have no equivalent in these formats. A consumer that got only
-// those would ask for the same offset for ever, so such a partition is read again from behind them.
+// those would ask for the same offset for ever, so such a partition is read again from behind them. The same is done for fillers
+// in kafka-go's fetches, at the end of this file.
 //
 // Deviations from Kafka 3.9:
 // - There that consumer gets a truncated message, and fails.
@@ -10,6 +11,7 @@
 // - The first message is returned whole even above the limits, as from version 3 on; there versions 0-2 get nothing.
 #include "net/fetch/fetch.h"
 
+#include "engine/batch/filler.h"
 #include "engine/batch/legacy.h"
 #include "net/conversion.h"
 
@@ -222,4 +224,72 @@ void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, 
         conversion_submit(&x->job);
     else
         done(st, FETCH_RESPOND);
+}
+
+// ---- fillers ------------------------------------------------------------------------------------------------------------
+// kafka-go's Reader ignores that a batch is a control batch, and would deliver each filler as a record. No stored form helps: it takes
+// every record at or after its offset, and at a batch without records it goes back to offset 1. So its responses have no fillers. It
+// needs none, since it takes its position from the records.
+enum { KAFKA_GO_VERSION = 10 };
+
+// Its client id is the application's. But other consumers send -1 as their log start offset, or a lower limit for each partition.
+bool fetch_must_hide_fillers(const struct req *r, const struct kp_fetch_request *m)
+{
+    if (r->version != KAFKA_GO_VERSION || m->replica_id != -1 || m->session_id || m->session_epoch != -1 ||
+        m->topics_n != 1 || m->topics->partitions_n != 1)
+        return false;
+    const struct kp_fetch_request_fetch_partition *p = m->topics->partitions;
+    return !p->log_start_offset && p->partition_max_bytes == m->max_bytes;
+}
+
+// The connection's watches and the shard keep their own view of the part.
+static struct shard_fetch_part *keep_first(struct req *r, struct fetch_part *p, uint32_t bytes)
+{
+    struct shard_fetch_part *in = req_alloc(r, sizeof(*in));
+    struct log_piece *pieces = req_alloc_array(r, p->in->pieces_n, sizeof(*pieces));
+    *in = *p->in;
+    in->bytes = bytes;
+    for (in->pieces_n = 0; bytes; in->pieces_n++) {
+        struct log_piece *piece = &pieces[in->pieces_n];
+        *piece = in->pieces[in->pieces_n];
+        piece->len = SL_MIN(piece->len, bytes);
+        bytes -= piece->len;
+    }
+    in->pieces = pieces;
+    p->in = in;
+    return in;
+}
+
+bool fetch_hide_fillers(struct fetch_state *st)
+{
+    struct fetch_part *p = st->parts;
+    if (!st->parts_n || !p->in || p->in->error)
+        return false;
+    struct cursor c = {.piece = p->in->pieces, .left = p->in->bytes};
+    int64_t asked = p->want.offset;
+    uint32_t kept = 0;
+    uint8_t head[BATCH_HEADER_SIZE];
+    while (c.left >= sizeof(head)) {
+        struct cursor ahead = c;
+        cursor_take(&ahead, head, sizeof(head));
+        bool is_filler = batch_magic(head) == BATCH_MAGIC_V2 &&
+                         batch_producer_id(head) == FILLER_PRODUCER_ID &&
+                         batch_attributes(head) & BATCH_ATTR_CONTROL;
+        if (is_filler && kept) {
+            (void)keep_first(st->r, p, kept);
+            break;
+        }
+        if (is_filler)
+            p->want.offset = batch_base_offset(head) + batch_last_offset_delta(head) + 1;
+        else if (p->want.offset != asked || batch_length(head) < 0)
+            break;
+        size_t n = SL_MIN(batch_size(head), c.left);
+        kept += is_filler ? 0 : (uint32_t)n;
+        cursor_take(&c, NULL, n);
+    }
+    st->hidden += p->want.offset - asked;
+    // It closes its connection after an empty response, unless the high watermark is its own offset.
+    if (st->hidden && !p->in->bytes)
+        keep_first(st->r, p, 0)->high_watermark = asked - st->hidden;
+    return p->want.offset != asked;
 }

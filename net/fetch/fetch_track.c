@@ -26,7 +26,7 @@ static const uint64_t FULL_PASS_NS = UINT64_C(3000000000);
 
 static bool is_trackable(const struct fetch_state *st)
 {
-    return !st->as_node && st->r->version >= TRACKED_SINCE;
+    return !st->as_node && st->r->version >= TRACKED_SINCE && !st->hides_fillers;
 }
 
 static bool has_same_reader(const struct fetch_state *st, const struct shard_fetch *f)

@@ -3,6 +3,8 @@
 import base64
 import json
 import random
+import struct
+import time
 
 from lib import batch, commandline, drivers, rights, spec, wire
 from lib.results import check, same
@@ -181,6 +183,37 @@ def kcat_reads(broker, offsets):
         same(expected, [int(o) for o in got.split()], f"offsets from {start} on")
 
 
+def kafka_go_fetch(c, topic, offset, wait_ms=100):
+    """The request of kafka-go's Reader. The high watermark, and the last offset of each batch in the response."""
+    body = struct.pack(">iiiibiii", -1, wait_ms, 1, 1 << 20, 0, 0, -1, 1) + wire.string(topic)
+    r = c.call(wire.FETCH, 10, body + struct.pack(">iiiqqii", 1, 0, -1, offset, 0, 1 << 20, 0))
+    r.take(14)
+    r.string()
+    r.take(8)
+    same(0, r.num("h"), "error of Fetch")
+    high_watermark = r.num("q")
+    r.take(20)
+    return high_watermark, [b.base_offset + b.last_delta for b, _ in batch.batches(r.blob())]
+
+
+def kafka_go_reads(g, offsets):
+    """It takes every batch for records, so it must get no filler. At one that ends the log it waits, as at any end."""
+    t = Topic(g, "ends-in-filler")
+    same((0, 2, 10), t.append(records(0, 0, b"a"), skip(1, 10)), "the copy")
+    with t.connect() as c:
+        got = [-1]
+        for _ in offsets:
+            got += kafka_go_fetch(c, "fillers", got[-1] + 1, wait_ms=0)[1]
+        same(offsets[1:], got[1:], "the ends of the batches")
+        same((10, [0]), kafka_go_fetch(c, t.name, 0), "the batches before the filler")
+        began = time.monotonic()
+        same((1, []), kafka_go_fetch(c, t.name, 1, wait_ms=300), "the response at the filler")
+        check(time.monotonic() - began > 0.25, "the fetch did not wait")
+        same([9], [b.base_offset + b.last_delta for b, _ in batch.batches(c.fetch(t.name, 0, 1).records)], "what other clients get")
+        same((0, 1, 11), t.append(records(10, 10, b"b")), "the next record")
+        same((11, [10]), kafka_go_fetch(c, t.name, 5), "the batches behind the filler")
+
+
 def client_reads(ctx, broker, kind, offsets):
     out = ctx.tmp / f"{kind}.out"
     driver = drivers.of_kind(kind, ctx.deps, ctx.tmp / f"{kind}.log")
@@ -216,6 +249,7 @@ def run(ctx):
     tests = {"contract": lambda: contract(g), "setting": lambda: setting(g), "rights": lambda: who_may(g)}
     tests["mutations"] = lambda: mutations(g, 1000 if ctx.long else 40)
     tests["fillers"] = lambda: offsets.extend(fill(g))
+    tests["kafka-go"] = lambda: kafka_go_reads(g, offsets)
     tests["kill-9"] = lambda: (broker.kill(), broker.start(), kcat_reads(broker, offsets))
     for kind in ("java", "kafkajs", "kafka-python", "aiokafka") if ctx.long else ():
         tests[kind] = lambda kind=kind: client_reads(ctx, broker, kind, offsets)
