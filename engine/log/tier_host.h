@@ -5,6 +5,11 @@
 
 #include "engine/log/log.h"
 
+// Offsets that a leader leaves unused when it continues from the store (T11). One filler spans them, so no crash leaves a part.
+enum { TIER_GAP = BATCH_SPAN_MAX };
+// A restored partition's leader epoch lies so far above those in the store (T12).
+enum { TIER_EPOCH_GAP = 1000000 };
+
 struct bucket;
 struct tier_holds;
 
@@ -39,6 +44,7 @@ struct tier_host {
     uint64_t memory_bytes; // for remote reads, of each shard
     uint32_t reads_max;    // downloads of each shard at a time, and searches by time: each has a fiber
     uint32_t block_bytes;  // TIER_BLOCK_BYTES, or less in tests
+    int32_t gap;           // TIER_GAP, or less in tests
     uint64_t interval_ns;  // between two looks at a log
     _Atomic enum tier_standing standing; // set by engine/meta/tier/keeper.h
     // False: the metadata has no such partition. `settings`, unless NULL, gets the topic's own, as in tier_footer.h.

@@ -83,6 +83,7 @@ int tier_state_load(struct log *l)
         return 0;
     }
     l->tier->file = file;
+    l->tier->file.gap_due &= !SL_CANARY(TIER_GAP_FORGOTTEN);
     l->tier->has_file = true;
     return 0;
 }

@@ -1,6 +1,7 @@
 // The shard gives engine/log/tier what it needs of a partition, and lets a follower begin at its leader's
 // tiered end.
 #include "engine/base/must.h"
+#include "engine/batch/filler.h"
 #include "engine/batch/record.h"
 #include "engine/io/expiry_clock.h"
 #include "engine/shard/sequence_gaps.h"
@@ -95,6 +96,16 @@ static int end_transaction(struct log *l, int64_t producer_id, bool commit)
     return rc;
 }
 
+static int leave_gap(struct log *l, int32_t offsets)
+{
+    struct part *p = log_user(l);
+    uint8_t batch[FILLER_BYTES_MAX];
+    p->refs++;
+    int rc = append_marker(p, batch, filler_make(batch, 0, offsets, log_newest_time(l)));
+    shard_part_unref(p);
+    return rc;
+}
+
 static void on_damaged(struct log *l, int64_t offset)
 {
     damage_report(log_user(l), &(struct log_damage){.segment = offset});
@@ -108,6 +119,7 @@ static bool on_lacks(struct log *l, int64_t from, int64_t upto)
 const struct tier_owner shard_tier_owner = {.changed = on_changed,
                                             .begin_after = begin_after,
                                             .end_transaction = end_transaction,
+                                            .leave_gap = leave_gap,
                                             .damaged = on_damaged,
                                             .lacks = on_lacks};
 

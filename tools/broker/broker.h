@@ -32,10 +32,11 @@ struct tls_borrower;
 void broker_set_tls_borrowers(struct broker *b, const struct tls_borrower *list);
 // Before broker_boot: unknown feature levels are refused before anything is written, and not only when the metadata is loaded.
 void broker_check_levels_first(struct broker *b);
-// Before broker_boot, for the simulator: a store in place of the configured one, which outlives the broker; and smaller blocks.
+// Before broker_boot, for the simulator: a store in place of the configured one, which outlives the broker; smaller blocks and gaps.
 struct bucket;
 void broker_set_bucket(struct broker *b, struct bucket *bucket);
 void broker_set_tier_block_bytes(struct broker *b, uint32_t bytes);
+void broker_set_tier_gap(struct broker *b, int32_t offsets);
 struct reactor_group *broker_group(struct broker *b);
 // Before the boot: who takes the place of the quorum's votes. It runs on the metadata's reactor, and outlives the reactors.
 struct raft_arbiter;

@@ -63,6 +63,11 @@ void broker_set_tier_block_bytes(struct broker *b, uint32_t bytes)
     b->tier.block_bytes = bytes;
 }
 
+void broker_set_tier_gap(struct broker *b, int32_t offsets)
+{
+    b->tier.gap = offsets;
+}
+
 static bool all_dirs_up(const struct broker *b)
 {
     for (uint32_t i = 0; i < b->dirs_n; i++)
@@ -107,6 +112,7 @@ int tier_host_make(struct broker *b, const char *cluster_id)
     h->clustered = cfg_clustered(b->cfg);
     h->embedded = !*cfg_str(b->cfg, CFG_SLUICE_TIER_URL);
     h->block_bytes = h->block_bytes ? h->block_bytes : TIER_BLOCK_BYTES;
+    h->gap = h->gap ? h->gap : TIER_GAP;
     h->interval_ns =
         (uint64_t)SL_MIN(cfg_int(b->cfg, CFG_REMOTE_LOG_MANAGER_TASK_INTERVAL_MS), (int64_t)INT32_MAX) *
         1000000;

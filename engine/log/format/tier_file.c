@@ -10,6 +10,7 @@ static const uint64_t MAGIC = 0x534c554943455453; // "SLUICETS"
 enum { VERSION = 1, REMOTE = 1, HALTED = 2 };
 enum {
     AT_VERSION = 8,
+    AT_GAP_DUE = 10,
     AT_CRC = 12,
     AT_SEQUENCE = 16,
     AT_START = 24,
@@ -23,6 +24,7 @@ void tier_file_encode(const struct tier_file *f, uint8_t slot[TIER_FILE_SLOT])
     memset(slot, 0, TIER_FILE_SLOT);
     be64_store(slot, MAGIC);
     be16_store(slot + AT_VERSION, VERSION);
+    be16_store(slot + AT_GAP_DUE, f->gap_due);
     be64_store(slot + AT_SEQUENCE, f->sequence);
     be64_store(slot + AT_START, (uint64_t)f->log_start);
     be32_store(slot + AT_EPOCH, (uint32_t)f->epoch);
@@ -42,7 +44,8 @@ static int decode_slot(const uint8_t *file, size_t at, struct tier_file *out)
                               .log_start = (int64_t)be64_load(p + AT_START),
                               .epoch = (int32_t)be32_load(p + AT_EPOCH),
                               .remote = (flags & REMOTE) != 0,
-                              .halted = (flags & HALTED) != 0};
+                              .halted = (flags & HALTED) != 0,
+                              .gap_due = be16_load(p + AT_GAP_DUE) == 1};
     return out->log_start < 0 || two_slots_position(out->sequence, TIER_FILE_SLOT) != at ? -EBADMSG : 0;
 }
 

@@ -4,7 +4,7 @@
 //
 //    0  8  magic "SLUICETS"
 //    8  2  version, 1
-//   10  2  zero
+//   10  2  1 if a gap is due, else 0. Releases up to 0.9.0 ignore it, so the CRC leaves it out
 //   12  4  CRC-32C of bytes 16 to 39
 //   16  8  sequence; the slot is number sequence mod 2, and the higher one counts
 //   24  8  log start offset
@@ -28,6 +28,7 @@ struct tier_file {
     int32_t epoch;
     bool remote; // the local start may lie above the log start. Until then, the higher of the two is both
     bool halted;
+    bool gap_due; // it continues from the store, and the filler for the lost offsets is not durable yet (T11)
 };
 
 SL_EXTERN_C_BEGIN

@@ -2,6 +2,8 @@
 // (T11).
 #include "engine/log/tier/tier_private.h"
 
+#include "engine/base/time_units.h"
+
 #include <errno.h>
 
 void tier_history_free(struct log_history *h)
@@ -76,7 +78,8 @@ void tier_confirm(struct log *l)
 static bool is_unsure(const struct tier *t)
 {
     const struct log *l = t->log;
-    return !l->appended.offset && ((!l->tier->has_file && l->cfg.tiered) || l->tier->file.remote) &&
+    const struct tier_file *f = &l->tier->file;
+    return !l->appended.offset && ((!l->tier->has_file && l->cfg.tiered) || f->remote || f->gap_due) &&
            t->env->port && !(t->confirmed && t->confirm_cuts == tier_cuts(t)) && !SL_CANARY(TIER_EMPTY_LEADS);
 }
 
@@ -98,11 +101,17 @@ static const struct producer_txn *first_orphan(const struct tier *t)
     return NULL;
 }
 
+// A restored broker takes no records before the take-over, and its logs end where the store's do until then.
+static bool is_gap_due(const struct tier *t)
+{
+    return t->log->tier->file.gap_due && t->env->port && !t->env->host->restored;
+}
+
 // The producer's next transaction would merge with an orphan.
 bool tier_is_ready(const struct log *l)
 {
     const struct tier *t = tier_of(l);
-    return !t || !t->leads || !(t->joining || is_unsure(t) || first_orphan(t));
+    return !t || !t->leads || !(t->joining || is_unsure(t) || first_orphan(t) || is_gap_due(t));
 }
 
 bool tier_join_is_due(const struct tier *t)
@@ -134,6 +143,55 @@ static int load_last(struct tier *t, struct log_history *out)
     return 0;
 }
 
+// The log's end is made durable first: the file must not forget a gap that a crash can take away.
+static int note_gap(struct tier *t, bool due)
+{
+    struct log *l = t->log;
+    if (!tier_lock(t, tier_cuts(t)))
+        return -ECANCELED;
+    int64_t end = l->appended.offset;
+    log_flush(l);
+    FIBER_AWAIT(&l->env->changed, reactor_now(t->env->r) + 1000 * MS,
+                l->durable.offset >= end || l->env->failed);
+    struct tier_file next = l->tier->file;
+    next.gap_due = due;
+    int rc = l->durable.offset < end ? -ETIMEDOUT : tier_write_state(l, next);
+    tier_unlock(l);
+    return !tier_alive(t) ? -ECANCELED : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
+}
+
+// Consumers may have read records that were never uploaded, and would skip new ones at those offsets. Where the store has nothing,
+// only a restore's epoch shows that the partition is not new. A mirror copies the lost records again.
+static bool needs_gap(const struct log *l, const struct log_history *h)
+{
+    return (h->end || l->leader_epoch >= TIER_EPOCH_GAP) && !l->cfg.mirror && !SL_CANARY(TIER_NO_GAP);
+}
+
+// After a crash between the filler and the file there is a second gap, which does no harm.
+static int leave_gap(struct tier *t)
+{
+    struct log *l = t->log;
+    int64_t from = l->appended.offset;
+    if (!t->gap_end || t->gap_end != from) {
+        int rc = t->env->owner->leave_gap(l, t->env->host->gap);
+        if (rc || !tier_alive(t))
+            return rc ? rc : -ECANCELED;
+        t->gap_end = l->appended.offset;
+        sl_log(SL_WARN, "tier",
+               "new records begin after a gap, because those that were not uploaded are lost partition=%s "
+               "from=%lld log_end=%lld",
+               t->name, (long long)from, (long long)t->gap_end);
+    }
+    return note_gap(t, false);
+}
+
+int tier_forget_gap(struct tier *t)
+{
+    const struct log *l = t->log;
+    bool follows = t->shares_log && !t->leads && l->durable.offset > log_local_start(l);
+    return l->tier->file.gap_due && follows ? note_gap(t, false) : 0;
+}
+
 static int go_on_at_end(struct tier *t)
 {
     struct log_history h = {0};
@@ -141,6 +199,8 @@ static int go_on_at_end(struct tier *t)
     if (!t->listed)
         return -EAGAIN;
     int rc = load_last(t, &h);
+    if (!rc && tier_same(t, cuts) && t->leads && is_unsure(t) && needs_gap(t->log, &h))
+        rc = note_gap(t, true);
     if (!rc && !(tier_same(t, cuts) && t->leads && is_unsure(t)))
         rc = -ECANCELED;
     if (!rc && h.end) {
@@ -188,6 +248,8 @@ int tier_join(struct tier *t)
         rc = go_on_at_end(t);
     if (!rc && tier_alive(t) && t->leads && first_orphan(t))
         rc = end_orphans(t);
+    if (!rc && tier_alive(t) && t->leads && !is_unsure(t) && is_gap_due(t))
+        rc = leave_gap(t);
     tier_changed(t);
     return rc;
 }

@@ -127,6 +127,7 @@ int tier_settle(struct tier *t)
     if (rc || !tier_alive(t))
         return tier_failed(t, rc, "moving the log start offset", NULL);
     rc = update_file(t);
+    rc = rc || !tier_alive(t) ? rc : tier_forget_gap(t);
     return rc || !tier_alive(t) ? rc : tier_check_marks(t);
 }
 

@@ -1,5 +1,5 @@
 // Tiered storage uploads a shard's logs, applies local and total retention, and reads from the remote store.
-// The design and its rules, T1 to T23, are in docs/internals/tiered.md.
+// The design and its rules, T1 to T24, are in docs/internals/tiered.md.
 //
 // All of it belongs to the shard's reactor. Functions of a log may be called for any log of an environment with `tier`, and do not
 // suspend unless they say so.
@@ -17,6 +17,8 @@ struct tier_owner {
     int (*begin_after)(struct log *l, struct log_history *h);
     // Fiber. Appends the marker of a transaction whose own is lost. 0, or -errno and it is asked again.
     int (*end_transaction)(struct log *l, int64_t producer_id, bool commit);
+    // Fiber. Appends a filler of so many offsets. 0, or -errno and it is asked again.
+    int (*leave_gap)(struct log *l, int32_t offsets);
     // A local batch at `offset` or behind it is damaged (T19): it is reported, and repaired from another replica.
     void (*damaged)(struct log *l, int64_t offset);
     // A segment ends at `upto`, but its batches at `from`. True: other replicas are asked for them, and the upload waits.

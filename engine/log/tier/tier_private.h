@@ -108,6 +108,7 @@ struct tier {
     bool confirmed;        // an empty log is known to have no records in the store,
     uint32_t confirm_cuts; // as of so many
     bool joining;          // it begins after the store's records just now
+    int64_t gap_end;       // behind the filler that it has appended for that; 0: none
     bool trim_due;         // local retention lets a segment go
     int64_t lag_reached;   // the segments below this offset have waited long enough for their upload
     int64_t expire_to;     // what the leader has decided in this round; 0: nothing
@@ -300,6 +301,7 @@ int tier_sweep(struct tier *t);
 // join.c
 bool tier_join_is_due(const struct tier *t); // no suspension
 int tier_join(struct tier *t);
+int tier_forget_gap(struct tier *t); // TIER_LOCAL: a follower that has its leader's records leaves none
 
 // download.c; no suspension
 enum chunk_state { CHUNK_PLANNED, CHUNK_LOADING, CHUNK_READY, CHUNK_FAILED };

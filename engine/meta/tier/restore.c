@@ -4,8 +4,10 @@
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
+#include "engine/batch/filler.h"
 #include "engine/batch/record.h"
 #include "engine/log/format/producer_state.h"
+#include "engine/log/tier_host.h"
 #include "engine/meta/meta_private.h"
 #include "proto/gen/config_record.h"
 #include "proto/gen/partition_record.h"
@@ -17,7 +19,7 @@
 #include <stdio.h>
 
 // The lost cluster went on after its last upload, and its clients remember epochs and producer ids that no footer has.
-enum { EPOCH_GAP = 1000000, PIDS_PER_MS = 1024 };
+enum { PIDS_PER_MS = 1024 };
 static const int64_t PID_GAP = INT64_C(1) << 32;
 enum { PARTITIONS_MAX = 1000000, BATCH_BYTES = 256 << 10, LOCK_WAIT_MS = 1000 };
 
@@ -58,7 +60,8 @@ static void note_producers(struct run *run, const struct tier_footer *f)
     if (f->producers_bytes)
         (void)producer_state_snapshot_load(&s, f->producers, f->producers_bytes, f->end, 0, INT64_MAX);
     for (uint32_t i = 0; i < s.count; i++)
-        run->pid = SL_MAX(run->pid, producer_state_at(&s, i)->producer_id);
+        if (producer_state_at(&s, i)->producer_id != FILLER_PRODUCER_ID)
+            run->pid = SL_MAX(run->pid, producer_state_at(&s, i)->producer_id);
     for (uint32_t i = 0; i < f->aborted_n; i++)
         run->pid = SL_MAX(run->pid, f->aborted[i].producer_id);
     producer_state_destroy(&s);
@@ -283,7 +286,7 @@ static int read_store(struct run *run)
             rc = read_partition(run, t, &t->pub.topic->parts[i]);
         if (!rc && !t->pub.left_out)
             rc = read_description(run, t);
-        if (!rc && (t->pub.partitions > PARTITIONS_MAX || t->epoch > INT32_MAX - 2 * EPOCH_GAP))
+        if (!rc && (t->pub.partitions > PARTITIONS_MAX || t->epoch > INT32_MAX - 2 * TIER_EPOCH_GAP))
             rc = FAIL(x, -ERANGE, "topic %s has a partition number or a leader epoch that is too high",
                       t->pub.topic->name);
         rc = rc ? rc : choose_among_namesakes(run, t);
@@ -358,7 +361,7 @@ static void add_topic(struct run *run, struct topic *t)
         r.replicas_n = r.isr_n = r.directories_n = 1;
         r.directories = &anywhere;
         r.leader = self;
-        r.leader_epoch = t->epoch + EPOCH_GAP;
+        r.leader_epoch = t->epoch + TIER_EPOCH_GAP;
         r.partition_epoch = 0;
         recs_add(&run->rs, REC_PARTITION, version_partition_at(MV_INITIAL), &r);
     }
@@ -472,14 +475,15 @@ static int put_binding(struct run *run)
 
 static int write_dirs(struct run *run)
 {
-    struct sbuf log = {0}, identity = {0}, nothing = {0};
+    struct sbuf log = {0}, identity = {0}, version = {0};
     const struct store *first = run->stores[0];
     int rc = encode_log(run, &log);
     (void)partition_metadata_print(&identity, &meta_topic_uuid);
+    (void)sbuf_puts(&version, "1\n");
     if (rc)
         FAIL(run->x, rc, "the metadata log cannot be made: %s", strerror(-rc));
     if (!rc && !run->x->take_over && !(rc = put(run, first, TIER_OWN_DIR, NULL)))
-        rc = put(run, first, TIER_RESTORED, &nothing);
+        rc = put(run, first, TIER_RESTORED, &version);
     rc = rc ? rc : put(run, run->meta, META_TOPIC_NAME "-0", NULL);
     rc = rc ? rc : put(run, run->meta, META_TOPIC_NAME "-0/partition.metadata", &identity);
     rc = rc ? rc : put(run, run->meta, META_TOPIC_NAME "-0/00000000000000000000.log", &log);
@@ -488,6 +492,7 @@ static int write_dirs(struct run *run)
         rc = put_identity(run, first);
     sbuf_free(&log);
     sbuf_free(&identity);
+    sbuf_free(&version);
     return rc ? rc : put_identity(run, run->meta);
 }
 
@@ -536,6 +541,12 @@ int tier_take_over(struct tier_restore *x)
     int found = tier_own_find(x->cfg, TIER_RESTORED, path), rc = found ? found : -ENOENT;
     if (rc < 0)
         return FAIL(x, rc, "%s: %s", path, strerror(-rc));
+    struct io_stat st;
+    if (!fio_stat(path, &st) && !st.size)
+        return FAIL(
+            x, -EINVAL,
+            "an earlier release has made this restore, and new records would get the offsets of lost ones: "
+            "empty the log directories, and run this again");
     snprintf(dir, sizeof(dir), "%.*s", (int)(strlen(path) - strlen("/" TIER_RESTORED)), path);
     rc = 0;
     struct store *s =

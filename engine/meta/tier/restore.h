@@ -3,7 +3,8 @@
 // each at the store's end (T11).
 //
 // Written in this order, each durable before the next:
-//   FIRST/sluice.tier.d/restored                        unless it takes over; FIRST is the first of log.dirs
+//   FIRST/sluice.tier.d/restored                        unless it takes over; FIRST is the first of log.dirs. It has the
+//                                                       line "1", and was empty up to 0.9.0, whose logs note no gap (T11)
 //   META/__cluster_metadata-0/00000000000000000000.log  FeatureLevel, ProducerIds, then Topic, Config and Partition of each topic
 //   META/sluice.remote.store                            binding.h
 //   FIRST/meta.properties, META/meta.properties         of data format 5

@@ -163,6 +163,42 @@ def check_and_purge(ctx):
     same(before, tiering.objects(store, "t"), "the objects of a topic that exists")
 
 
+def check_gaps(broker, reach):
+    """Nothing of the second partition was uploaded."""
+    with wire.Connection(broker.host, broker.port) as c:
+        wait_until(lambda: all(c.list_offset("t", p, wire.LATEST)[0] == wire.NONE for p in (0, 1)), LIMIT, "the leaders")
+        same([reach + tiering.GAP, tiering.GAP], [c.list_offset("t", p, wire.LATEST)[2] for p in (0, 1)], "the ends after the take-over")
+
+
+def take_over(ctx):
+    """A job keeps its own offset, beyond the last upload, and gets every new record. Then all disks are lost again."""
+    broker, _, position = begin(ctx, "take-over")
+    ids = []
+    for _ in range(2):
+        reach = tiering.segments(broker, "t")[0]
+        broker.kill()
+        shutil.rmtree(broker.data)
+        tier(ctx, broker, "restore", "--take-over")
+        for _ in range(2):  # only the first start leaves a gap
+            broker.kill()
+            broker.start()
+            check_gaps(broker, reach)
+        with wire.Connection(broker.host, broker.port) as c:
+            ids.append(c.new_producer_id()[0])
+        end = tiering.fill(broker, "t", 3)
+        tiering.wait_remote(broker, "t")
+        got = Cli(ctx, broker.bootstrap).text("consume", "t", "-p", 0, "--from", position, "--to", "end", "-f", "%o\\n", limit=LIMIT)
+        same(list(range(reach + tiering.GAP, end)), [int(o) for o in got.split()], "the offsets that the job reads")
+        position = end
+    check(ids[0] < ids[1] < 2**61, f"producer ids after the restores: {ids}")
+    tier(ctx, broker, "check")
+    broker.kill()
+    shutil.rmtree(broker.data)
+    tier(ctx, broker, "restore")
+    (broker.data / "sluice.tier.d" / "restored").write_text("")
+    check("an earlier release" in tier(ctx, broker, "restore", "--take-over", status=1)[1], "a take-over of logs that note no gap")
+
+
 def restore(ctx):
     broker, store, _ = begin(ctx, "restore")
     pid = transaction(ctx, broker, "aborted", 20, False)
@@ -196,9 +232,10 @@ def restore(ctx):
     same(before, store.list(), "the store under a copy")
     tier(ctx, broker, "restore", "--take-over")
     broker.start()
+    check_gaps(broker, reach)
     check(transaction(ctx, broker, "new", 5, True) > pid + 2**31, "a producer id near the old ones")
     end = tiering.fill(broker, "t", 3)
-    wait_until(lambda: tiering.segments(broker, "t")[0] > reach + 15, LIMIT, "uploads after the take-over")
+    wait_until(lambda: tiering.segments(broker, "t")[0] > reach + tiering.GAP + 15, LIMIT, "uploads after the take-over")
     wait_gone(store, "gone")
     got = values(ctx, broker, "--committed")
     same((expected, end - 1), (got[: len(expected)], int(got[-1].split()[0])), "old and new records")
@@ -339,5 +376,5 @@ def back_to_kafka(ctx):
 
 def run(ctx):
     if not ctx.upstream:
-        short = [settings_and_sizes, deletion, check_and_purge, restore, recall, recall_and_moves]
+        short = [settings_and_sizes, deletion, check_and_purge, restore, take_over, recall, recall_and_moves]
         tiering.run_all(ctx, "tiered_tools", short, [back_to_kafka, recall_is_killed])

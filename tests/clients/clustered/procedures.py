@@ -30,6 +30,7 @@ class Setup:
         self.c = Cluster(ctx, config)
         self.nodes = [self.c.add(BOTH) for _ in range(3 if clustered else 1)]
         self.node, self.ends = self.nodes[0], dict.fromkeys(PARTITIONS, 0)
+        self.gaps = dict.fromkeys(PARTITIONS, range(0))  # the offsets that a take-over has left unused
         for node in self.nodes:
             self.use(node, "ab")
         self.c.start()
@@ -69,14 +70,17 @@ class Setup:
         return self.c.at_leader(TOPIC, partition, lambda c: c.produce(TOPIC, partition, records)).base_offset
 
     def read(self, node, partition, start):
-        values = []
+        values, gap = [], self.gaps[partition]
+
+        def position():
+            return start + len(values) + len(gap) * (start + len(values) >= gap.start)
 
         def more():
             with node.connect() as connection:
-                fetched = connection.fetch(TOPIC, partition, start + len(values))
+                fetched = connection.fetch(TOPIC, partition, position())
             for header, raw in batch.batches(fetched.records):
-                values.extend(r.value for r in batch.decode_records(header, raw) if r.offset == start + len(values))
-            return start + len(values) >= self.ends[partition]
+                values.extend(r.value for r in batch.decode_records(header, raw) if r.offset == position())
+            return position() >= self.ends[partition]
 
         self.c.until(more, f"node {node.id} to serve partition {partition} up to {self.ends[partition]}")
         return values
@@ -97,7 +101,8 @@ class Setup:
                 self.write(2)
             for p in PARTITIONS:
                 start = (starts or {}).get(p, 0)
-                wanted = [tiering.value(offset) for offset in range(start, self.ends[p])]
+                gap = self.gaps[p]
+                wanted = [tiering.value(offset) for offset in (*range(start, gap.start), *range(max(start, gap.stop), self.ends[p]))]
                 for node in self.nodes:
                     check(wanted == self.read(node, p, start), f"partition {p} on node {node.id} has other records")
         if self.tiered:
@@ -184,7 +189,7 @@ def restore_backup(s):
     """Backup and restore, after the brokers have run on. Of a tiered topic the store then has a newer history, which is moved out of it."""
     s.c.stop()
     ends = s.back_up()
-    objects = {key for key in s.store.list() if not re.search(r"/writers/.*/topics/", key)}  # a superseded description is deleted
+    objects = {key for key in tiering.lasting(s.store) if not re.search(r"/writers/.*/topics/", key)}  # superseded descriptions go
     for _ in range(3):  # each run has a new leader epoch
         s.c.start()
         s.write(2)
@@ -409,6 +414,8 @@ def restore_from_store(s):
     same(s.ends[0], len(s.read(s.node, 0, 0)), "records of the read-only broker")
     s.node.stop()
     s.tool("tier", "restore", "-c", s.node.properties, "--take-over")
+    s.gaps = {p: range(end, end + tiering.GAP) for p, end in s.ends.items()}
+    s.ends = {p: gap.stop for p, gap in s.gaps.items()}
     s.c.start()
     if others:
         grow(s, others)

@@ -17,6 +17,7 @@ from .wait import free_port, wait_until
 LIMIT = int(os.environ.get("SLUICE_TEST_PATIENCE", "180"))  # seconds, for whatever is bound to happen
 MAX_TIMESTAMP, EARLIEST_LOCAL, LATEST_TIERED, PENDING_UPLOAD = -3, -4, -5, -6
 STORAGE_ERROR, MOVED_TO_TIERED_STORAGE = 56, 109
+GAP = 400_000_000  # the offsets that a log leaves unused when it continues from the store
 # Of either broker: background work comes soon.
 CONFIG = {
     "remote.log.storage.system.enable": "true",
@@ -99,6 +100,11 @@ def frozen(server):
         yield
     finally:
         server.process.send_signal(signal.SIGCONT) if real else server.heal()
+
+
+def lasting(store):
+    """Its keys, but for those of the brokers' runs, which come and go by themselves."""
+    return [k for k in store.list() if "/writers/runs/" not in k]
 
 
 def objects(store, topic, partition=None):

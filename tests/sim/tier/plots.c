@@ -502,11 +502,12 @@ static void replace_disk(struct stage *s)
     scene_rounds(s);
     (void)scene_try_put(s, &BATCH_OPTIONS_DEFAULT, -1);
     access->reach = REACH_WELL;
-    scene_fill(s, 1);
+    if (scene_put(s, &BATCH_OPTIONS_DEFAULT) < 6 + TIERING_GAP)
+        run_fail(s->r, "a record gets an offset that a lost one may have had");
     STAGE_AWAIT(s, scene_ends(s, 1).last_stable == scene_ends(s, 1).appended_end, "a transaction stays open");
     scene_audit(s, 1);
     scene_fill(s, 6);
-    scene_await_trim(s, "1", 9);
+    scene_await_trim(s, "1", 9 + TIERING_GAP);
     scene_audit(s, 1);
 }
 

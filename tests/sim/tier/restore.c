@@ -166,7 +166,8 @@ static void check_partition(struct caller *c, struct ledger *l, int64_t producer
     int64_t offset = write_record(c, l, producer_id);
     ledgers_look(l->t);
     const struct log_ends *e = &ledger_replica(l, 1)->ends;
-    if (offset < l->restored_end || e->last_stable <= offset || e->leader_epoch <= l->restored_epoch)
+    int64_t gap = l->cfg.tiered ? TIERING_GAP : 0;
+    if (offset < l->restored_end + gap || e->last_stable <= offset || e->leader_epoch <= l->restored_epoch)
         LEDGER_FAIL(
             l, "restored up to %" PRId64 ", it goes on at %" PRId64 " in epoch %d, stable up to %" PRId64,
             l->restored_end, offset, e->leader_epoch, e->last_stable);

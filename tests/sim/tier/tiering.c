@@ -166,6 +166,7 @@ void tiering_attach(struct tiering *t, int32_t node, const struct config *cfg, s
         return;
     broker_set_bucket(b, n->access.bucket);
     broker_set_tier_block_bytes(b, t->block_bytes);
+    broker_set_tier_gap(b, TIERING_GAP);
 }
 
 void tiering_detach(struct tiering *t, int32_t node)

@@ -16,7 +16,8 @@ enum object_kind {
     OBJECT_MARK,
     OBJECT_TOMBSTONE,
     OBJECT_CLAIM,
-    OBJECT_DESCRIPTION
+    OBJECT_DESCRIPTION,
+    OBJECT_RUN
 };
 struct object {
     char *key;
@@ -135,6 +136,7 @@ struct ledger {
 #define LEDGER_FAIL(l, fmt, ...) run_fail((l)->t->r, "%s-%d: " fmt, (l)->topic, (l)->partition, __VA_ARGS__)
 
 enum { TIERING_DIRS = 8 };
+enum { TIERING_GAP = 100 }; // in place of TIER_GAP, because a ledger has an entry for each offset
 struct tiering_node {
     struct access access;
     struct broker *b; // NULL: it is down
@@ -160,6 +162,7 @@ struct tiering {
     uint64_t latency_ns;
     uint32_t landings; // under way
     bool refuses_deletions;
+    bool refuses_runs; // their objects
     bool errs;         // the operator makes mistakes
     int32_t stop_node; // tiering_wants_stop
     uint32_t removals; // of files

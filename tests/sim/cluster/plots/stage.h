@@ -423,6 +423,11 @@ void plot_tier_twin_producer(struct stage *s);
 // ../../tier/copy_plots.c
 void plot_tier_copy_deletes_topic(struct stage *s);
 void plot_tier_copy_deletes_unseen(struct stage *s);
+void plot_tier_copy_beside_original(struct stage *s);
+void plot_tier_short_runs(struct stage *s);
+void plot_tier_late_sign(struct stage *s);
+// ../../tier/gap_plots.c
+void plot_tier_gap_after_crash(struct stage *s);
 // ../../tier/disk_plots.c
 void plot_tier_delayed_uploads(struct stage *s);
 void plot_tier_delay_on_full_disk(struct stage *s);
