@@ -42,6 +42,7 @@
 #define TIER_OWN_DIR       "sluice.tier.d"
 #define TOMBSTONES_FILE    "sluice.tier.deleted"
 #define TIER_HOLDS_FILE    "sluice.tier.holds"
+#define TIER_RUNS_FILE     "sluice.tier.runs"
 #define TIER_STARTS_FILE   "sluice.tier.starts"
 
 // In a partition's directory.

@@ -34,7 +34,7 @@ void tier_holds_remove(struct tier_holds *h, const struct sl_uuid *topic_id, int
 bool tier_holds_set_open(struct tier_holds *h, const struct sl_uuid *topic_id, int32_t partition, bool open);
 // All holds, in an array that the caller frees.
 struct tier_hold *tier_holds_copy(struct tier_holds *h, uint32_t *n);
-// Counts the leaders that have yet to look at the store since the broker started. `change` is 1 or -1.
+// Counts the leaders that have yet to look at the store since the broker started, and the watch for other runs (T24). `change` is 1 or -1.
 void tier_holds_await(struct tier_holds *h, int change);
 // Whether nothing may be deleted now, nor marked as deleted, which would make the original delete it. It takes no lock.
 bool tier_holds_forbid(const struct tier_holds *h);

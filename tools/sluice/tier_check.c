@@ -14,6 +14,7 @@
 #include "engine/bucket/backend.h"
 #include "engine/io/fiber.h"
 #include "engine/log/tier_holds.h"
+#include "engine/meta/tier/runs.h"
 #include "engine/meta/tier/binding.h"
 
 enum { GET_BYTES = 8 << 20 };
@@ -455,6 +456,12 @@ static int check_no_holds(struct tier_tool *t)
         return tier_fail(t, -EPERM,
                          "the store has another history of this broker's partitions, so the broker may be a "
                          "copy, and deletes nothing. See \"Tiering has stopped\" in docs/TIERED.md");
+    if ((rc = tier_runs_held(dir)) < 0)
+        return tier_fail(t, rc, "%s/" TIER_RUNS_FILE ": %s", dir, strerror(-rc));
+    if (rc)
+        return tier_fail(t, -EPERM,
+                         "another broker with this log directory was running, so this one may be a copy, and "
+                         "deletes nothing. See \"A copy is running\" in docs/TIERED.md");
     return 0;
 }
 
@@ -500,6 +507,9 @@ static int claim(struct check *c)
     tier_store_name(t->cfg, t->bucket, b.store);
     if ((rc = tier_binding_save(t->cfg, &b)))
         return tier_fail(t, rc, "%s/" TIER_BINDING_FILE ": %s", cfg_str(t->cfg, CFG_METADATA_LOG_DIR),
+                         strerror(-rc));
+    if ((rc = tier_runs_release(cfg_str(t->cfg, CFG_METADATA_LOG_DIR))))
+        return tier_fail(t, rc, "%s/" TIER_RUNS_FILE ": %s", cfg_str(t->cfg, CFG_METADATA_LOG_DIR),
                          strerror(-rc));
     catalog_owner_print(&b.owner, owner);
     out_begin(&t->out, "store cluster_id owner");

@@ -18,6 +18,7 @@
 #include "engine/log/recover/points.h"
 #include "engine/meta/tier/recall.h"
 #include "engine/meta/tier/restore.h"
+#include "engine/meta/tier/runs.h"
 #include "tools/cli/logfile.h"
 
 enum { DIRS_MAX = 64, LOCK_WAIT_MS = 1000 };
@@ -226,6 +227,8 @@ static int recall(struct recall *r)
         rc = file_failed(r, points_load(&r->inferred, meta_dir, TIER_STARTS_FILE), meta_dir);
     for (size_t i = 0; i < dirs->count && !rc; i++)
         rc = remove_own_dir(r, dirs->items[i]);
+    if (!rc && !tier_runs_held(meta_dir)) // only an unfinished watch goes: a copy stays one
+        rc = file_failed(r, tier_runs_release(meta_dir), meta_dir);
     points_free(&r->inferred);
     return rc;
 }

@@ -211,15 +211,21 @@ static int read_content(void *arg, uint8_t *dst, size_t n)
     return 0;
 }
 
+int catalog_put_bytes(struct bucket_port *p, const char *key, const void *content, size_t n,
+                      struct bucket_why *why)
+{
+    const uint8_t *at = content;
+    struct bucket_source source = {.bytes = n, .read = read_content, .arg = &at};
+    bucket_md5_of(content, n, source.md5);
+    return bucket_put(p, key, &source, why);
+}
+
 int catalog_put(struct bucket_port *p, const char *cluster_id, const struct catalog_entry *e,
                 const void *content, struct bucket_why *why)
 {
     char key[BUCKET_KEY_MAX];
-    const uint8_t *at = content;
-    struct bucket_source source = {.bytes = e->bytes, .read = read_content, .arg = &at};
     catalog_entry_key(key, cluster_id, e);
-    bucket_md5_of(content, e->bytes, source.md5);
-    return bucket_put(p, key, &source, why);
+    return catalog_put_bytes(p, key, content, e->bytes, why);
 }
 
 int catalog_get(struct bucket_port *p, const char *cluster_id, const struct catalog_entry *e,

@@ -3,6 +3,7 @@
 //   CLUSTER/writers/OWNER/claim                                    empty: the cluster OWNER writes to this folder
 //   CLUSTER/writers/unknown/claim                                  empty: a claim found topics that no known cluster has
 //   CLUSTER/writers/OWNER/topics/NAME/TOPICID/SEQUENCE-OFFSET-CRC  a topic's description
+//   CLUSTER/writers/runs/...                                       the brokers' runs: see runs.h
 //
 // OWNER tells clusters with one cluster id apart. It is the complement of the id of one of its first tiered topics, so it is random, and
 // comes from the metadata log under any controller. Of a topic's descriptions that with the highest SEQUENCE counts, and among equals
@@ -75,6 +76,8 @@ struct sl_uuid catalog_own(const struct tier_catalog *c, const struct sl_uuid *r
                            catalog_has_topic_fn has, const void *arg);
 
 int catalog_put_claim(struct bucket_port *p, const char *cluster_id, const struct sl_uuid *owner,
+                      struct bucket_why *why);
+int catalog_put_bytes(struct bucket_port *p, const char *key, const void *content, size_t n,
                       struct bucket_why *why);
 // `content` has e->bytes bytes.
 int catalog_put(struct bucket_port *p, const char *cluster_id, const struct catalog_entry *e,

@@ -10,6 +10,7 @@
 #include "engine/log/tier_holds.h"
 #include "engine/meta/meta_private.h"
 #include "engine/meta/tier/binding.h"
+#include "engine/meta/tier/runs.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -51,6 +52,7 @@ struct tier_keeper {
     uint64_t version;           // of the image that `wanted` is from
     uint64_t rested, list_due, search_due, retry_ns;
     struct bucket_port *port;
+    struct tier_runs *runs; // which use the port too
     struct fiber *fiber;
     struct fiber_wait running;
     struct timer timer;
@@ -225,6 +227,8 @@ static void stand(struct tier_keeper *k, enum tier_standing standing)
             "topics back, use `sluice tier restore`; to write beside them, `sluice tier claim` "
             "store=%s cluster.id=%s",
             k->store, cluster_id(k));
+    if (standing != k->host->standing)
+        tier_runs_wake(k->runs);
     k->host->standing = standing;
     report(k);
 }
@@ -478,6 +482,7 @@ void tier_keeper_create(struct meta *m, struct tier_host *h)
     tier_store_name(m->cfg, h->bucket, k->store);
     tier_binding_load(m->cfg, &k->known);
     (void)tier_holds_load(h->holds, m->dir); // saving them tries again, and reports a failure
+    k->runs = tier_runs_create(m, h);
     k->owner = k->known.owner;
     k->expects_topics = k->known.restored;
     h->standing = k->expects_topics ? TIER_STORE_UNCHECKED : TIER_STORE_UNCLAIMED;
@@ -511,7 +516,7 @@ int tier_keeper_start(struct meta *m)
     k->port = bucket_port_create(k->host->bucket, m->r);
     k->fiber = k->port ? fiber_spawn(m->r, run, k, 0) : NULL;
     fiber_wait_add(&k->running, k->fiber != NULL);
-    if (!k->fiber)
+    if (!k->fiber || tier_runs_start(k->runs, k->port))
         return -ENOMEM;
     return tombstones_start(m, k->host);
 }
@@ -530,8 +535,8 @@ const struct sl_uuid *tier_keeper_owner(const struct meta *m)
 bool tier_keeper_flush(struct meta *m)
 {
     struct tier_keeper *k = m->keeper;
-    if (!k || !k->fiber)
-        return false;
+    if (!k || !k->fiber) // the runs' fiber may end later
+        return k && k->port && bucket_port_flush(k->port);
     bool news = k->asleep && !k->woken && !k->retry_ns && reactor_now(m->r) >= k->rested && tier_may_act(m) &&
                 k->version != m->image->pub.version;
     if (news)
@@ -549,6 +554,7 @@ void tier_keeper_stop(struct meta *m)
     bucket_port_cancel(k->port);
     wake(k);
     fiber_wait(&k->running);
+    tier_runs_stop(k->runs);
 }
 
 void tier_keeper_destroy(struct meta *m)
@@ -556,6 +562,7 @@ void tier_keeper_destroy(struct meta *m)
     struct tier_keeper *k = m->keeper;
     if (!k)
         return;
+    tier_runs_destroy(k->runs);
     bucket_port_destroy(k->port);
     catalog_free(&k->catalog);
     sbuf_free(&k->contents);

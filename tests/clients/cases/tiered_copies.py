@@ -4,6 +4,7 @@ A broker that is no copy must go on deleting.
 """
 
 import shutil
+import signal
 import time
 
 from lib import batch, cluster, tiering, wire
@@ -46,13 +47,13 @@ def go_on(original):
 
 def let_rounds_pass(copy):
     """Each upload and removal takes rounds, in which other work would be done too. A sound partition keeps uploading."""
-    for _ in range(4):
+    for _ in range(7):  # the first three or so pass while the broker watches for other runs
         tiering.fill(copy, "uploads", 2)
         tiering.wait_remote(copy, "uploads")
 
 
 def check_untouched(store, before, when):
-    now = set(store.list())
+    now = set(tiering.lasting(store))
     same([], sorted(before - now), f"objects that are gone {when}")
     same([], [key for key in now - before if "/start-" in key or key.split("/")[1] == "deleted"], f"marks and tombstones {when}")
 
@@ -60,10 +61,10 @@ def check_untouched(store, before, when):
 def rehearsal(ctx):
     """Deleting, trimming and expiry; restarts; the deletion of the partition that shows the other history; and the cure."""
     store, original, copy = backed_up(ctx, "rehearsal")
-    known = set(store.list())
+    known = set(tiering.lasting(store))
     go_on(original)
     original.stop()
-    before, cli = set(store.list()), Cli(ctx, copy.bootstrap)
+    before, cli = set(tiering.lasting(store)), Cli(ctx, copy.bootstrap)
     copy.start()
     wait_until(lambda: tiering.metric(copy, HALTED), LIMIT, "tiering to stop")
     cli.run("topic", "delete", "deleted", "-y")
@@ -93,10 +94,10 @@ def rehearsal(ctx):
 def cured_in_place(ctx):
     """The partition stays, and the objects of the other history are moved out of the store."""
     store, original, copy = backed_up(ctx, "cured")
-    known = set(store.list())
+    known = set(tiering.lasting(store))
     go_on(original)
     original.stop()
-    before = set(store.list())
+    before = set(tiering.lasting(store))
     copy.start()
     Cli(ctx, copy.bootstrap).run("topic", "delete", "deleted", "-y")
     let_rounds_pass(copy)
@@ -119,13 +120,51 @@ def deleted_before_it_is_seen(ctx):
         same(0, c.delete_topic("t"), "error of DeleteTopics")
     copy.stop()
     go_on(original)
-    before = set(store.list())
+    original.stop()
+    before = set(tiering.lasting(store))
     del copy.config["sluice.tier.read.only"]
     copy.start()
     let_rounds_pass(copy)
     same([], sorted(set(tiering.objects(store, "t")) ^ {key for key in before if "/topics/t/" in key and key.endswith(".seg")}), "lost")
     check("nothing is deleted from the remote store" in copy.log_path.read_text(), "the other history is not reported")
+    original.start()
     same(7 * tiering.SEGMENT_RECORDS, len(Cli(ctx, original.bootstrap).text("consume", "t", "--to", "end").splitlines()), "records")
+
+
+def beside_the_original(ctx):
+    """The snapshot is of a running broker, which uploads nothing afterwards. Only its run's object tells the two apart."""
+    store = tiering.Directory(ctx.tmp / "beside-store")
+    original = ctx.broker(tiering.config(store) | {INTERVAL: 500}, name="beside")
+    with_objects(original, ["first", "deleted", "expired", "later"])
+    Cli(ctx, original.bootstrap).run("topic", "delete", "first", "-y")
+    wait_gone(store, "first")  # its own first watch is over
+    original.proc.send_signal(signal.SIGSTOP)
+    copy = ctx.broker(tiering.config(store), name="beside-copy", start=False)
+    shutil.copytree(original.data, copy.data)
+    original.proc.send_signal(signal.SIGCONT)
+    before, cli = set(tiering.lasting(store)), Cli(ctx, copy.bootstrap)
+    copy.start()
+    cli.run("topic", "delete", "deleted", "-y")
+    cli.run("topic", "trim", "expired", "--before", 45, "-y")
+    wait_until(lambda: tiering.metric(copy, HALTED) or before - set(tiering.lasting(store)), LIMIT, "the original to be seen")
+    check_untouched(store, before, "beside the original")
+    served = Cli(ctx, original.bootstrap).text("consume", "deleted", "--to", "end")
+    same(4 * tiering.SEGMENT_RECORDS, len(served.splitlines()), "the original's records")
+    wait_until(lambda: (copy.data / "sluice.tier.runs").read_text() == "held\n", LIMIT, "the hold")
+    copy.kill()
+    Cli(ctx, original.bootstrap).run("topic", "delete", "later", "-y")
+    wait_gone(store, "later")
+    original.stop()
+    before = set(tiering.lasting(store))
+    copy.start()
+    time.sleep(4)  # longer than a watch
+    check_untouched(store, before, "after the original has stopped")
+    check(tiering.metric(copy, HALTED), "the alert has ended")
+    gone = tiering.objects(store, "deleted")[0].split("/")[3]
+    check("may be a copy" in tier(ctx, copy, "purge", gone.replace("-", "A", gone.startswith("-")), status=1)[1], "a purge")
+    tier(ctx, copy, "claim")
+    wait_gone(store, "deleted")
+    wait_until(lambda: not tiering.metric(copy, HALTED), LIMIT, "the alert to end")
 
 
 def wait_listed(copy):
@@ -133,12 +172,19 @@ def wait_listed(copy):
     time.sleep(1)
 
 
+def forget_runs(store):
+    """After a run with a long task interval the next one would watch for three minutes. All of them are dead."""
+    for key in set(store.list()) - set(tiering.lasting(store)):
+        store.delete(key)
+
+
 def check_found_out(copy, store, before):
-    """Starts a copy that has deleted topics without having seen the original's objects."""
+    """Starts a copy that has deleted topics without having seen the original's objects. The original is down, so only those tell."""
+    forget_runs(store)
     copy.config[INTERVAL] = 100
     copy.start()
-    wait_until(lambda: tiering.metric(copy, HALTED) or before - set(store.list()), LIMIT, "the deleted topics to be checked")
-    time.sleep(1)
+    wait_until(lambda: tiering.metric(copy, HALTED) or before - set(tiering.lasting(store)), LIMIT, "the deleted topics to be checked")
+    time.sleep(1.5)
     check_untouched(store, before, "after the restart")
 
 
@@ -148,9 +194,10 @@ def killed_after_deleting(ctx):
     copy.start()
     wait_listed(copy)
     go_on(original)
-    before = set(store.list())
+    before = set(tiering.lasting(store))
     Cli(ctx, copy.bootstrap).run("topic", "delete", "t", "-y")
     copy.kill()
+    original.stop()
     check_found_out(copy, store, before)
 
 
@@ -181,10 +228,11 @@ def copied_cluster(ctx):
     for topic in topics:
         tiering.fill(original, topic, 3)
         tiering.wait_remote(original, topic)
-    before = set(store.list())
+    before = set(tiering.lasting(store))
     for topic in topics:
         Cli(ctx, copy.bootstrap).run("topic", "delete", topic, "-y")
     copy.stop()
+    originals.stop()
     check_found_out(copy, store, before)
 
 
@@ -194,7 +242,7 @@ def first_listings_fail(ctx):
         _, original, copy = backed_up(ctx, "outage", store)
         go_on(original)
         original.stop()
-        before, cli = set(store.list()), Cli(ctx, copy.bootstrap)
+        before, cli = set(tiering.lasting(store)), Cli(ctx, copy.bootstrap)
         outage = store.fail(403, "AccessDenied", op="list")
         late = store.fail(403, "AccessDenied", op="list", key="/topics/t/")
         copy.start()
@@ -230,7 +278,7 @@ def unlistable_partition(ctx):
         check_deletes(ctx, broker, store)
         Cli(ctx, broker.bootstrap).run("topic", "delete", "t", "-y")
         time.sleep(1)
-        same((own, []), (tiering.objects(store, "t"), [key for key in store.list() if "/deleted/t/" in key]), "objects and tombstone")
+        same((own, []), (tiering.objects(store, "t"), [key for key in tiering.lasting(store) if "/deleted/t/" in key]), "objects and tombstone")
         store.heal()
         wait_gone(store, "t")
 
@@ -285,6 +333,7 @@ def doubted_mark(ctx):
     Cli(ctx, a.bootstrap).run("topic", "trim", "t", "--before", 120, "-y")
     wait_until(lambda: all(tiering.span(key)[1] > 120 for key in tiering.objects(store, "t")), LIMIT, "the sweep")
     a.kill()
+    forget_runs(store)
     b.config[INTERVAL] = 100
     b.start()
     wait_until(lambda: tiering.metric(b, HALTED), LIMIT, "the mark to be doubted")
@@ -298,7 +347,7 @@ def doubted_mark(ctx):
 def notes_removed(ctx):
     """`find -name '*.deleted' -delete` takes the notes, which under a hold are all that remains of a deleted topic."""
     store, original, copy = backed_up(ctx, "notes")
-    known, notes = set(store.list()), copy.data / "sluice.tier.deleted"
+    known, notes = set(tiering.lasting(store)), copy.data / "sluice.tier.deleted"
     go_on(original)
     original.stop()
     copy.config |= {"metadata.log.max.record.bytes.between.snapshots": 1000, "metadata.max.retention.bytes": 1}
@@ -335,7 +384,7 @@ def wide_topic(ctx):
                 same(0, c.produce("t", partition, batch.encode([b"x" * 9000])).error, "error of Produce")
         wait_until(lambda: len(tiering.objects(store, "t")) == 2, LIMIT, "uploads")
         original.stop()
-        before = set(store.list())
+        before = set(tiering.lasting(store))
         del copy.config["sluice.tier.read.only"]
         store.requests.clear()
         check_found_out(copy, store, before)
@@ -347,5 +396,6 @@ def wide_topic(ctx):
 def run(ctx):
     if not ctx.upstream:
         copies = [rehearsal, cured_in_place, deleted_before_it_is_seen, killed_after_deleting, copied_cluster, first_listings_fail]
+        copies += [beside_the_original]
         others = [unlistable_partition, failed_directory, doubted_mark, notes_removed, wide_topic]
         tiering.run_all(ctx, "tiered_copies", copies + others, [])

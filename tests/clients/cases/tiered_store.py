@@ -77,7 +77,7 @@ def same_cluster_id(ctx):
     production, staging = start(ctx, "production", store), start(ctx, "staging", store)
     end = archive(production)
     wait_until(lambda: descriptions(store, "t"), LIMIT, "the topic's description")
-    before = store.list()
+    before = tiering.lasting(store)
     tiering.create(staging, "t")
     tiering.fill(staging, "t", 5)
     theirs, ours = topic_id(production), topic_id(staging)
@@ -92,7 +92,7 @@ def same_cluster_id(ctx):
         check(reason in (said := tier(ctx, bare, "purge", theirs, status=1)[1]), said)
     reports(staging, "belongs to another cluster", "sluice.tier.url", "sluice tier claim")
     doctor(ctx, staging, "belongs to another cluster")
-    same(before, store.list(), "the store after staging's writes and its purge")
+    same(before, tiering.lasting(store), "the store after staging's writes and its purge")
 
     owner = tier(ctx, staging, "claim")[0][0]["owner"]
     tiering.wait_remote(staging, "t")

@@ -466,7 +466,7 @@ def deleted_while_away(ctx):
     """The local log is removed, and nothing is written to the remote store or deleted there."""
     store = tiering.Directory(ctx.tmp / "store")
     c, a, b = miss_deletion(ctx, store)
-    objects = store.list()
+    objects = tiering.lasting(store)
     outgrow(c, a)
     c.start()
     check("fetched a snapshot" in a.said(), "the node has read the deletion from the log")
@@ -477,7 +477,7 @@ def deleted_while_away(ctx):
     time.sleep(1)  # ten rounds of the remote tasks
     c.stop()
     check(tiering.objects(store, "gone"), "the topic has no remote segment")
-    same(objects, store.list(), "objects")
+    same(objects, tiering.lasting(store), "objects")
 
 
 def deleted_across_recovery(ctx):

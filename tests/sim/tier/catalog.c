@@ -17,6 +17,8 @@ void catalog_check_put(struct tiering *t, struct object *o)
     size_t n = strcspn(name, "/");
     if (!strcmp(name + n, "/claim") && catalog_owner_parse(name, n, &e.owner) && !o->bytes)
         o->kind = OBJECT_CLAIM;
+    else if (!strncmp(name, "runs/", strlen("runs/")))
+        o->kind = OBJECT_RUN;
     else if (catalog_entry_parse(name, o->bytes, &e) && e.crc == crc32c(0, o->data, o->bytes) &&
              !tier_description_decode(o->data, o->bytes, &d))
         o->kind = OBJECT_DESCRIPTION;

@@ -121,7 +121,7 @@ static void land(void *arg)
         t->r->sum->objects_put += c->o.kind == OBJECT_RECORDS;
         objects_insert(c->store, &c->o);
     }
-    if (!run_below(t->r, ++t->changes))
+    if (!strstr(c->o.key, "/writers/runs/") && !run_below(t->r, ++t->changes))
         t->moment = objects_copy(&t->store);
 }
 
@@ -173,9 +173,11 @@ static int put(void *access, struct bucket_port *p, const char *key, const struc
     if (o.bytes && memcmp(md5, source->md5, sizeof(md5)) != 0)
         return bucket_fail(why, -EIO, "the MD5 is wrong");
     const struct object *was = find(a->store, key);
-    if (was && (was->bytes != o.bytes || memcmp(was->data, data, o.bytes) != 0))
+    if (was && was->kind != OBJECT_RUN && (was->bytes != o.bytes || memcmp(was->data, data, o.bytes) != 0))
         run_fail(a->t->r, "node %d gives %s another content", a->node, key);
     ledgers_check_put(a->t, &o);
+    if (o.kind == OBJECT_RUN && a->t->refuses_runs)
+        return bucket_fail(why, -EACCES, "the simulated store refuses the object");
     return send_change(a, p, &o, false, why);
 }
 
