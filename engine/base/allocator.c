@@ -22,3 +22,14 @@ void allocator_configure(void)
         (void)mallctl(name, NULL, NULL, &at_once, sizeof(at_once));
     }
 }
+
+void allocator_purge(void)
+{
+    char name[48];
+    unsigned arena = 0;
+    size_t len = sizeof(arena);
+    if (!mallctl || mallctl("thread.arena", &arena, &len, NULL, 0))
+        return;
+    (void)snprintf(name, sizeof(name), "arena.%u.purge", arena);
+    (void)mallctl(name, NULL, NULL, NULL, 0);
+}

@@ -1,6 +1,7 @@
 // See growth.h.
 #include "engine/log/segment/growth.h"
 
+#include "engine/base/allocator.h"
 #include "engine/base/log.h"
 #include "engine/base/time_units.h"
 #include "engine/log/segment/env.h"
@@ -108,8 +109,10 @@ static void shrink(struct growth *g)
     uint64_t limit = buf_pool_lower(g->pool, g->base);
     for (int i = 0; i < EVICTIONS && limit > g->base && g->owner->evict(g); i++)
         limit = buf_pool_lower(g->pool, g->base);
-    if (limit - g->base < g->bytes)
-        give_back(g, limit - g->base);
+    if (limit - g->base >= g->bytes)
+        return;
+    allocator_purge(); // the journal has had a copy of the batch
+    give_back(g, limit - g->base);
 }
 
 // A pool that waits for more gives back what it has too, or two could wait for each other.
