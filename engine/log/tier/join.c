@@ -3,6 +3,7 @@
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/time_units.h"
+#include "engine/log/old_end.h"
 
 #include <errno.h>
 
@@ -161,10 +162,12 @@ static int note_gap(struct tier *t, bool due)
 }
 
 // Consumers may have read records that were never uploaded, and would skip new ones at those offsets. Where the store has nothing,
-// only a restore's epoch shows that the partition is not new. A mirror copies the lost records again.
+// only a restore's epoch shows that the partition is not new. A mirror copies the lost records again, and a log that knows its old end
+// continues there (old_end.h).
 static bool needs_gap(const struct log *l, const struct log_history *h)
 {
-    return (h->end || l->leader_epoch >= TIER_EPOCH_GAP) && !l->cfg.mirror && !SL_CANARY(TIER_NO_GAP);
+    return (h->end || l->leader_epoch >= TIER_EPOCH_GAP) && !l->cfg.mirror && old_end_ahead(l) < h->end &&
+           !SL_CANARY(TIER_NO_GAP);
 }
 
 // After a crash between the filler and the file there is a second gap, which does no harm.
