@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "engine/batch/filler.h"
 #include "engine/bucket/bucket.h"
 #include "engine/io/fiber.h"
 #include "engine/meta/tier/restore.h"
@@ -161,7 +162,8 @@ static int64_t write_record(struct caller *c, const struct ledger *l, int64_t pr
 static void check_partition(struct caller *c, struct ledger *l, int64_t producer_id)
 {
     for (int64_t offset = 0; offset < l->entries_n; offset++)
-        if (l->entries[offset].kind > KIND_REST && l->entries[offset].producer_id >= producer_id)
+        if (l->entries[offset].kind > KIND_REST && l->entries[offset].producer_id >= producer_id &&
+            l->entries[offset].producer_id != FILLER_PRODUCER_ID)
             LEDGER_FAIL(l, "producer id %" PRId64 " is not new after a restore", producer_id);
     int64_t offset = write_record(c, l, producer_id);
     ledgers_look(l->t);
