@@ -117,7 +117,7 @@ class ThinDisk(Disk):
         subprocess.run(["umount", "--lazy", str(self.pool)], capture_output=True, check=False)
 
     def fail_write_back(self, path):
-        """The pool is full while the kernel writes back that file. Nobody has been told of the error yet."""
+        """The pool is full while the kernel writes back that file. The error is not reported yet."""
         with open(path, "r+b") as f:  # so that its blocks are known
             os.posix_fallocate(f.fileno(), 0, path.stat().st_size)
         extents = re.findall(r"^ *\d+: +\d+\.\. *\d+: +(\d+)\.\. *\d+: +(\d+):", command("filefrag", "-v", "-b4096", path), re.MULTILINE)
