@@ -560,7 +560,8 @@
     X(TIER_REMOTE_BYTES, "sluice_tier_remote_bytes", "", GAUGE, "bytes", \
       "Bytes of records in the remote store, of partitions that this broker leads") \
     X(TIER_HALTED, "sluice_tier_halted_partitions", "", GAUGE, "partitions", \
-      "Partitions whose tiering has stopped because the store holds objects that another history of them wrote") \
+      "Partitions whose tiering has stopped because the store holds objects that another history of them wrote, " \
+      "plus 1 while a copy of the broker keeps it from deleting objects") \
     X(TIER_STORE_CHANGED, "sluice_tier_store_unusable", "reason=\"changed\"", GAUGE, "flag", \
       "1 while the remote store lacks this broker's remote records (changed), belongs to another cluster (foreign), or fails requests") \
     X(TIER_STORE_FOREIGN, "sluice_tier_store_unusable", "reason=\"foreign\"", GAUGE, "flag", \

@@ -106,7 +106,9 @@ def rolled_elsewhere(ctx, rounds=50):
             return list(follower.data.glob("rolled-0/*.reused.deleted"))
 
         def listings():
-            return tiering.metric(follower, 'sluice_tier_requests_total{op="list"}')
+            """But for those of the watch for a copy, which come with a follower's only PUTs."""
+            lists, puts = (tiering.metric(follower, f'sluice_tier_requests_total{{op="{op}"}}') for op in ("list", "put"))
+            return lists - puts
 
         base = tiering.fill(leader, "rolled", 2)
         c.until(lambda: tiering.metric(follower, "sluice_segment_reuse_waiting_bytes"), "a file to wait")
