@@ -88,8 +88,10 @@ static bool is_outdated(const struct decision *d, const registration *in)
         struct kp_str name = in->features[i].name;
         progress = SL_MAX(progress, meta_progress_parse(name.p, (size_t)SL_MAX(name.n, 0)));
     }
+    // NOLINTBEGIN(misc-redundant-expression): canaries are constants outside the simulator
     return old && progress && progress < meta_broker_progress(&old->b) && in->previous_broker_epoch >= 0 &&
            !SL_CANARY(PROGRESS_FALLS) && !SL_CANARY(PROGRESS_IGNORED);
+    // NOLINTEND(misc-redundant-expression)
 }
 
 static int16_t check(struct decision *d, const struct meta_broker *old, const registration *in)

@@ -174,7 +174,8 @@ def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
             flood.verify()
             ((used, most),) = site.limit(LIMIT)
             same(not skew_ms, "have been evicted to start" in site.said(), "whether the log warns of young entries")
-            check(used < (1.5 * most if skew_ms else producers * PARTITIONS) and site.total(EVICTED), f"{used} entries of {most} were loaded")
+            bound = 1.5 * most if skew_ms else producers * PARTITIONS
+            check(used < bound and site.total(EVICTED), f"{used} entries of {most} were loaded")
             site.kill_and_start()
             flood.verify()
 
