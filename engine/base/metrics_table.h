@@ -502,7 +502,7 @@
     X(SHARE_LETTERS_UNCOPIED, "sluice_share_dead_letters_uncopied_total", "", COUNTER, "records", \
       "Dead letters that lack the requested copy of key and value: the record was gone, unreadable or too large") \
     X(SHARE_LETTERS_DROPPED, "sluice_share_dead_letters_dropped_total", "", COUNTER, "records", \
-      "Records archived without a dead letter, because the topic was invalid or refused the write, or share.version is below 2") \
+      "Records archived without a dead letter, because the topic refused that letter or was unset, or share.version is below 2") \
     X(SHARE_LETTER_WRITES, "sluice_share_dead_letter_writes_total", "", COUNTER, "requests", \
       "Writes to dead-letter topics") \
     X(SHARE_LETTER_WRITES_FAILED, "sluice_share_dead_letter_writes_failed_total", "", COUNTER, "requests", \
@@ -560,7 +560,8 @@
     X(TIER_REMOTE_BYTES, "sluice_tier_remote_bytes", "", GAUGE, "bytes", \
       "Bytes of records in the remote store, of partitions that this broker leads") \
     X(TIER_HALTED, "sluice_tier_halted_partitions", "", GAUGE, "partitions", \
-      "Partitions whose tiering has stopped because the store holds objects that another history of them wrote") \
+      "Partitions whose tiering has stopped because the store holds objects that another history of them wrote, " \
+      "plus 1 while a copy of the broker keeps it from deleting objects") \
     X(TIER_STORE_CHANGED, "sluice_tier_store_unusable", "reason=\"changed\"", GAUGE, "flag", \
       "1 while the remote store lacks this broker's remote records (changed), belongs to another cluster (foreign), or fails requests") \
     X(TIER_STORE_FOREIGN, "sluice_tier_store_unusable", "reason=\"foreign\"", GAUGE, "flag", \

@@ -154,6 +154,8 @@ int log_drop_torn(struct log *l);
 // extent memory, the tail block loaded. False: call log_make_room (once) and hold the log's appends back, in order,
 // until `done` runs; done never runs inside log_make_room. (Journal room is the caller's to check: journal_room.)
 bool log_has_room(struct log *l, uint32_t bytes, int64_t max_timestamp);
+// Frees the memory that log_has_room has reserved beyond the last extent with records.
+void log_unreserve(struct log *l);
 typedef void (*log_room_fn)(void *arg, int err); // 0, -ENOSPC, -ENOMEM, -EIO
 void log_make_room(struct log *l, uint32_t bytes, int64_t max_timestamp, log_room_fn done, void *arg);
 // Whether the active segment's index can express `offset`, the last one of a leader's batch. After compaction there may be a gap of
@@ -268,6 +270,8 @@ uint32_t log_segment_bounds(const struct log *l, int64_t from, int64_t *out, uin
 // ---- background -----------------------------------------------------------------------------------------------------------
 // Fiber. Writes durable bytes back; `sync`: then fdatasyncs what was written. Nothing happens once the log is being closed.
 int log_write_back(struct log *l, bool sync);
+// Whether write-back has written bytes that are not synced.
+bool log_has_unsynced(const struct log *l);
 // Fiber. Makes all that commit groups up to `through` have of the log durable in its files, finishes sealed segments, and then
 // appends this log's part of a checkpoint to `out` (ckpt_add) at its present appended end. Nothing for a log that is being closed:
 // its fence comes. Its changed producers are queued in `file`; if that is NULL, the part has them all. 0 or -errno.

@@ -82,6 +82,9 @@ static const struct cli_option RESTORE[] = {
     {"replicas", 'r', "N",
      "Replication factor of a new topic (default: the deleted one's, or the brokers' if that is higher)",
      CLI_WORD},
+    {"above-watermark", 0, NULL,
+     "Also copy the records above the saved high watermark, of which some may not have been acknowledged",
+     CLI_WORD},
     COPY_OPTIONS,
     END};
 static const struct cli_option PRODUCE[] = {

@@ -88,8 +88,10 @@ static bool is_outdated(const struct decision *d, const registration *in)
         struct kp_str name = in->features[i].name;
         progress = SL_MAX(progress, meta_progress_parse(name.p, (size_t)SL_MAX(name.n, 0)));
     }
+    // NOLINTBEGIN(misc-redundant-expression): canaries are constants outside the simulator
     return old && progress && progress < meta_broker_progress(&old->b) && in->previous_broker_epoch >= 0 &&
            !SL_CANARY(PROGRESS_FALLS) && !SL_CANARY(PROGRESS_IGNORED);
+    // NOLINTEND(misc-redundant-expression)
 }
 
 static int16_t check(struct decision *d, const struct meta_broker *old, const registration *in)
@@ -180,7 +182,8 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
         b->epoch = d->offset + d->rs.n;
         b->shutting_down = false;
         struct session *s = session_of(d->sessions, b->id);
-        *s = (struct session){.id = b->id, .applied = -1, .comeback = s->comeback};
+        *s = (struct session){
+            .id = b->id, .applied = -1, .expected_until = s->expected_until, .comeback = s->comeback};
     }
     add_record(d, b, in);
     ((struct kp_broker_registration_response *)c->response)->broker_epoch = b->epoch;

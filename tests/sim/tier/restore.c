@@ -4,6 +4,7 @@
 #include <errno.h>
 #include <inttypes.h>
 
+#include "engine/batch/filler.h"
 #include "engine/bucket/bucket.h"
 #include "engine/io/fiber.h"
 #include "engine/meta/tier/restore.h"
@@ -161,12 +162,14 @@ static int64_t write_record(struct caller *c, const struct ledger *l, int64_t pr
 static void check_partition(struct caller *c, struct ledger *l, int64_t producer_id)
 {
     for (int64_t offset = 0; offset < l->entries_n; offset++)
-        if (l->entries[offset].kind > KIND_REST && l->entries[offset].producer_id >= producer_id)
+        if (l->entries[offset].kind > KIND_REST && l->entries[offset].producer_id >= producer_id &&
+            l->entries[offset].producer_id != FILLER_PRODUCER_ID)
             LEDGER_FAIL(l, "producer id %" PRId64 " is not new after a restore", producer_id);
     int64_t offset = write_record(c, l, producer_id);
     ledgers_look(l->t);
     const struct log_ends *e = &ledger_replica(l, 1)->ends;
-    if (offset < l->restored_end || e->last_stable <= offset || e->leader_epoch <= l->restored_epoch)
+    int64_t gap = l->cfg.tiered ? TIERING_GAP : 0;
+    if (offset < l->restored_end + gap || e->last_stable <= offset || e->leader_epoch <= l->restored_epoch)
         LEDGER_FAIL(
             l, "restored up to %" PRId64 ", it goes on at %" PRId64 " in epoch %d, stable up to %" PRId64,
             l->restored_end, offset, e->leader_epoch, e->last_stable);
