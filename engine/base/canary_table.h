@@ -561,7 +561,7 @@
     X(TIER_RUNS_UNWATCHED, "T24: a new run deletes objects while another run of its directory lives")        \
     X(TIER_TWIN_FORGOTTEN, "T24: a restart forgets that another run was alive")                              \
     X(TIER_WATCH_RESTARTS, "T24: each run begins its watch from nothing")                                    \
-    X(TIER_CHANGE_IS_LIFE, "T24: a dead run's late write holds deletions for good")                          \
+    X(TIER_LATE_WRITE_HOLDS, "T24: a dead run's late write holds deletions for good")                        \
     X(TIER_NO_GAP, "T11: a log that continues from the store gives lost offsets out again")                  \
     X(TIER_GAP_FORGOTTEN, "T11: a crash before the filler forgets the gap")                                  \
     X(TIER_HALT_LASTS, "T13: a halted replica ignores the objects of a leader that has resumed")             \

@@ -69,9 +69,9 @@
     X(SASL_LOGIN_REFRESH_WINDOW_JITTER, "sasl.login.refresh.window.jitter", DOUBLE, "0.05", ANY, \
       MEDIUM, PER_BROKER, ACCEPTED, 0, "Random jitter of Kafka's credential refresh time.") \
     X(SASL_LOGIN_RETRY_BACKOFF_MS, "sasl.login.retry.backoff.ms", LONG, "100", ANY, LOW, READ_ONLY, \
-      ACCEPTED, 0, "Kafka's initial backoff before it retries an OAuth login.") \
+      USED, 0, "First pause before a request for an OAuth token is retried.") \
     X(SASL_LOGIN_RETRY_BACKOFF_MAX_MS, "sasl.login.retry.backoff.max.ms", LONG, "10000", ANY, LOW, \
-      READ_ONLY, ACCEPTED, 0, "Kafka's maximum backoff for those retries.") \
+      READ_ONLY, USED, 0, "Longest pause between those retries.") \
     X(SASL_OAUTHBEARER_ASSERTION_ALGORITHM, "sasl.oauthbearer.assertion.algorithm", STRING, "RS256", \
       NOCASE("es256|rs256"), MEDIUM, READ_ONLY, ACCEPTED, 0, "Signature algorithm of a client assertion.") \
     X(SASL_OAUTHBEARER_ASSERTION_CLAIM_AUD, "sasl.oauthbearer.assertion.claim.aud", STRING, NULL, \
@@ -88,7 +88,7 @@
     X(SASL_OAUTHBEARER_ASSERTION_CLAIM_SUB, "sasl.oauthbearer.assertion.claim.sub", STRING, NULL, \
       ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Subject claim of a client assertion.") \
     X(SASL_OAUTHBEARER_ASSERTION_FILE, "sasl.oauthbearer.assertion.file", STRING, NULL, ANY, MEDIUM, \
-      READ_ONLY, ACCEPTED, 0, "File that holds a client assertion.") \
+      READ_ONLY, USED, 0, "File with a signed JWT that replaces the client secret.") \
     X(SASL_OAUTHBEARER_ASSERTION_PRIVATE_KEY_FILE, "sasl.oauthbearer.assertion.private.key.file", \
       STRING, NULL, ANY, MEDIUM, READ_ONLY, ACCEPTED, 0, "Key that signs client assertions.") \
     X(SASL_OAUTHBEARER_ASSERTION_PRIVATE_KEY_PASSPHRASE, \
@@ -129,7 +129,7 @@
       "URL of the provider's signing keys (JWKS): https://, http:// or file:. Required for OAUTHBEARER.") \
     X(SASL_OAUTHBEARER_JWT_RETRIEVER_CLASS, "sasl.oauthbearer.jwt.retriever.class", CLASS, \
       "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever", ANY, MEDIUM, READ_ONLY, \
-      ACCEPTED, 0, "Java class that fetches tokens.") \
+      USED, 0, "Kafka's JwtBearerJwtRetriever sends the assertion file as the grant. Other classes have no effect.") \
     X(SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS, "sasl.oauthbearer.jwt.validator.class", CLASS, \
       "org.apache.kafka.common.security.oauthbearer.DefaultJwtValidator", ANY, MEDIUM, READ_ONLY, \
       USED, 0, "Java class that checks tokens; startup fails with any but Kafka's own.") \

@@ -199,7 +199,7 @@ static int on_name(void *arg, const char *name, uint64_t bytes)
     if (changed)
         note_seen(x, o.run);
     k->changed |= changed;
-    k->names_us |= changed && sound && (names(sign, x->run) || SL_CANARY(TIER_CHANGE_IS_LIFE));
+    k->names_us |= changed && sound && (names(sign, x->run) || SL_CANARY(TIER_LATE_WRITE_HOLDS));
     return 0;
 }
 

@@ -332,7 +332,18 @@ def declared_grants(ctx, g):
 
     g.set_acls([r.acl(r.TOPIC, r.READ, "by-hand"), r.acl(r.TOPIC, r.WRITE, "t", r.DENY)])
     reads, writes = sluice("allow bob read -t t --json"), sluice("allow bob write -t t --json")
-    sluice("declare", reads + writes)
+    sluice("declare", reads + " \t\r\n" + writes)
+    grant = json.loads(reads)
+    for line, words in (
+        (reads[:-5], "not one JSON value"),
+        (json.dumps([grant]), "not a JSON object"),
+        (json.dumps({k: v for k, v in grant.items() if k != "host"}), '"host" is missing'),
+        (json.dumps({**grant, "name": 7}), '"name" must be a string'),
+        *((json.dumps({**grant, member: "any"}), f'"{member}" must') for member in ("permission", "operation", "resource", "pattern")),
+    ):
+        command = [ctx.build / "sluice", "acl", "declare", "-b", g.broker.bootstrap]
+        said = subprocess.run(command, input=reads + line, capture_output=True, text=True, timeout=60).stderr
+        check("line 2: " in said and words in said, f"{line}: {said}")
     for words, text in (("declare", reads), ("declare --yes", reads + "{}"), ("declare --yes", sluice("list bob --json"))):
         sluice(words, text, 1)
     sluice("declare --yes", "", 1)  # as from a command that has failed

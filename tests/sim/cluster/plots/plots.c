@@ -382,7 +382,7 @@ static const struct plot {
     {plot_tier_copy_beside_original, SL_CANARY_TIER_RUNS_UNWATCHED},
     {plot_tier_copy_beside_original, SL_CANARY_TIER_TWIN_FORGOTTEN},
     {plot_tier_short_runs, SL_CANARY_TIER_WATCH_RESTARTS},
-    {plot_tier_late_sign, SL_CANARY_TIER_CHANGE_IS_LIFE},
+    {plot_tier_late_sign, SL_CANARY_TIER_LATE_WRITE_HOLDS},
     {plot_tier_gap_after_crash, SL_CANARY_TIER_NO_GAP},
     {plot_tier_gap_after_crash, SL_CANARY_TIER_GAP_FORGOTTEN},
     {plot_standalone_end_lost, SL_CANARY_LOST_END_REUSED},
