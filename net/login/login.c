@@ -147,6 +147,8 @@ static void refuse(struct login *g, int16_t error)
 }
 
 // ---- the session -------------------------------------------------------------------------------------------------------
+static const char USER_DELETED[] = "its user was deleted";
+
 static const char *session_over(struct conn *c)
 {
     reactor_count(c->net->r, METRIC_SESSIONS_EXPIRED, 1);
@@ -183,10 +185,24 @@ static bool token_gone(const struct login *g)
     return g->token && (!t || token_expired(t, reactor_wall_ms(n->r)));
 }
 
+// Kafka lets a deleted user go on. Here only the nodes' own user does, since nobody could create it again without their connections.
+static bool user_gone(struct login *g)
+{
+    struct conn *c = g->conn;
+    if (!g->ends_with_user || credentials_has(net_image(c->net)->credentials, c->user))
+        return false;
+    g->ends_with_user = !sasl_is_node_user(c->net->cfg.cfg, c->listener->name, g->mechanism, c->user);
+    return g->ends_with_user;
+}
+
 // A token that has only reached its end is no revocation: its session ends like any other.
 void login_tick(struct conn *c)
 {
-    const struct login *g = c->login;
+    struct login *g = c->login;
+    if (!list_empty(&c->requests) && is_fetch(list_first(&c->requests)) && user_gone(g)) {
+        conn_close(c, USER_DELETED);
+        return;
+    }
     if (token_gone(g) && reactor_wall_ms(c->net->r) < g->token_ends_ms && !list_empty(&c->requests) &&
         !g->pending)
         conn_close(c, session_over(c));
@@ -212,6 +228,10 @@ static void begin_session(struct login *g)
     free(g->token);
     g->token = g->sasl.token.len ? sbuf_steal(&g->sasl.token) : NULL;
     g->token_ends_ms = g->sasl.expires_ms;
+    const struct meta_image *img = net_image(c->net);
+    g->mechanism = g->sasl.mechanism;
+    g->ends_with_user =
+        sasl_is_scram(g->mechanism) && !g->token && img && credentials_has(img->credentials, c->user);
     c->by_token = g->token;
     c->mechanism = sasl_name(g->sasl.mechanism);
     c->logs_in = false;
@@ -246,9 +266,9 @@ bool login_admits(struct req *r)
     struct login *g = c->login;
     if (g->phase == LOGIN_SESSION) {
         bool over = (g->ends && reactor_now(r->net->r) >= g->ends) || token_gone(g);
-        if (!over || r->key == KEY_SASL_HANDSHAKE)
+        if ((!over && !user_gone(g)) || r->key == KEY_SASL_HANDSHAKE)
             return true;
-        req_close(r, session_over(c));
+        req_close(r, over ? session_over(c) : USER_DELETED);
         return false;
     }
     if (g->phase == LOGIN_REFUSED) {

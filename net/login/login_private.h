@@ -37,7 +37,10 @@ struct login {
     // the session
     uint64_t ends, renewed_at; // 0: never
     struct timer expiry;
-    char *token;           // id of its delegation token, or NULL
+    enum sasl_mechanism mechanism;
+    bool
+        ends_with_user; // its user has SCRAM credentials in the metadata, and their deletion ends the session
+    char *token;        // id of its delegation token, or NULL
     int64_t token_ends_ms; // as it was when the session began; wall clock
 };
 

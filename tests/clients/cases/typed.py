@@ -11,6 +11,7 @@ from lib import batch, logins, wire
 from lib.browser import Browser
 from lib.console import Console, keep_up
 from lib.results import check, same
+from lib.spec import Closed
 from lib.wait import wait_until
 
 CONFIG = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS;User:alice"}
@@ -24,6 +25,7 @@ class Scene:
     def __init__(self, ctx):
         self.ctx, self.console = ctx, Console()
         config = CONFIG | {"sluice.console.listener": self.console.address, "offsets.topic.num.partitions": 1}
+        config["listener.name.users.scram-sha-256.sasl.jaas.config"] = f'{logins.SCRAM} username="node" password="unused";'
         self.broker = logins.secured(ctx, {"USERS": "SASL_PLAINTEXT"}, config | {"sluice.console.client.config": ctx.tmp / "console"},
                                      start=False)  # fmt: skip
         (ctx.tmp / "console").write_text(f"bootstrap.servers={self.broker.bootstrap}\n")
@@ -107,20 +109,25 @@ class Scene:
         same({"two", "by-hand"}, users(), "users after an empty list")
 
     def deleted_user(self):
-        """As in Kafka its connection stays. The command says so, and its advice works."""
+        """A new password ends no session, but a deletion does. The user with which nodes would log in there keeps its own."""
 
-        def sees():
-            return not s.call("Metadata", 9, {"Topics": [{"Name": "orders"}]})["Topics"][0]["ErrorCode"]
+        def is_served(session):
+            try:
+                return bool(session.call("Metadata", 9, {"Topics": []})["Brokers"])
+            except (OSError, Closed):
+                return False
 
-        self.cli.run("user", "set", "dave", data=logins.password_of("dave").encode())
-        self.cli.run("acl", "allow", "dave", "read", "--topic", "orders")
-        with contextlib.closing(logins.Session(self.broker, "USERS")) as s:
-            same(0, s.scram("dave")["ErrorCode"], "error of the login")
-            said = self.cli.run("user", "delete", "dave", "-y")[1]
-            check(sees(), "the connection has lost its rights")
-            check("open connections" in said and "sluice acl deny" in said, f"the note: {said}")
-            self.cli.run("acl", "deny", "dave", "all", "--topic", "*", "--group", "*", "--cluster")
-            wait_until(lambda: not sees(), 60, "the denial")
+        with contextlib.ExitStack() as stack:
+            sessions = {}
+            for user in ("node", "dave"):
+                self.cli.run("user", "set", user, data=logins.password_of(user).encode())
+                sessions[user] = stack.enter_context(contextlib.closing(logins.Session(self.broker, "USERS")))
+                same(0, sessions[user].scram(user)["ErrorCode"], "error of the login")
+                self.cli.run("user", "set", user, data=b"another password")
+                check(is_served(sessions[user]), "a new password has ended the session")
+                self.cli.run("user", "delete", user, "-y")
+            wait_until(lambda: not is_served(sessions["dave"]), 60, "the end of the deleted user's session")
+            check(is_served(sessions["node"]), "the nodes' user has lost its connection")
 
     # ---- pages
 

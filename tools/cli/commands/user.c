@@ -137,12 +137,8 @@ int user_remove(struct cli *c, const char *name)
             return -1;
         found |= !error;
     }
-    if (found) {
+    if (found)
         cli_done(c, "user", name, "deleted");
-        cli_note(c,
-                 "the open connections of %s keep their rights: `sluice acl deny` takes those away at once",
-                 name);
-    }
     return found;
 }
 
