@@ -107,7 +107,7 @@ bool api_announced(const struct conn *c, int16_t key, int16_t *min, int16_t *max
 {
     if (is_forwarded(c->net, key) && !serves_controller(c))
         node_narrow_to_controller(c->net->r, key, min, max);
-    // librdkafka logs a line for an offer of telemetry. A client that has seen the offer still gets responses after a subscription's removal.
+    // librdkafka logs a line for an offer of telemetry. A client that has seen the offer still gets responses later.
     if (is_telemetry(key) && !telemetry_has_subscriptions(c->net))
         return false;
     return api_served(c, key) && *min <= *max;
