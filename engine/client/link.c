@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/client/link_large.h"
 #include "engine/client/security_private.h"
 #include "engine/base/bytes.h"
 #include "engine/base/log.h"
@@ -306,6 +307,19 @@ void link_send(struct link *l, struct link_call *c)
     }
 }
 
+// The link knows such a call by this function.
+static void large_done(struct link_call *c, int rc, const uint8_t *body, uint32_t n)
+{
+    SL_CONTAINER_OF(c, struct link_large_call, call)->done(c, rc, body, n);
+}
+
+void link_send_large(struct link *l, struct link_large_call *c)
+{
+    c->call.done = large_done;
+    c->announced = 0;
+    link_send(l, &c->call);
+}
+
 // Who waits for the connection goes on when nothing stands before its calls any more.
 static void maybe_met(struct link *l)
 {
@@ -367,9 +381,19 @@ static bool take_all(struct link *l)
     return true;
 }
 
+// The call of the response in assembly, if that is above its ordinary size.
+static struct link_large_call *large_call(struct link *l)
+{
+    struct list_node *first = list_first(&l->calls);
+    if (!first || list_entry(first, struct link_call, node)->done != large_done || l->in_len - l->in_at < 4)
+        return NULL;
+    struct link_large_call *c = list_entry(first, struct link_large_call, call.node);
+    return be32_load(l->in + l->in_at) > c->ordinary ? c : NULL;
+}
+
 // Room for the answer in assembly, from the buffer's start. It doubles when it is full: a length that no bytes follow costs
-// nothing.
-static bool make_room(struct link *l)
+// nothing. An announced one gets all `at_once`, because a copy would need almost twice the memory.
+static bool make_room(struct link *l, bool at_once)
 {
     uint32_t have = l->in_len - l->in_at, need = IN_FIRST;
     if (have >= 4)
@@ -379,9 +403,9 @@ static bool make_room(struct link *l)
         l->in_at = 0;
         l->in_len = have;
     }
-    if (l->in_cap >= need || have < l->in_cap)
+    if (l->in_cap >= need || (have < l->in_cap && !at_once))
         return true;
-    uint32_t cap = SL_MIN(need, SL_MAX(l->in_cap * 2, (uint32_t)IN_FIRST));
+    uint32_t cap = at_once ? need : SL_MIN(need, SL_MAX(l->in_cap * 2, (uint32_t)IN_FIRST));
     uint8_t *p = realloc(l->in, cap);
     if (!p)
         return false;
@@ -425,7 +449,14 @@ static bool wants_more(struct link *l)
     // A whole answer waits for the completion of its own request's send.
     if (first && list_entry(first, struct link_call, node)->in_send && l->in_len > l->in_at)
         return false;
-    if (make_room(l))
+    struct link_large_call *large = large_call(l);
+    if (large && !large->announced) {
+        large->announced = be32_load(l->in + l->in_at);
+        link_hold(l);
+        large->announce(large);
+        return false;
+    }
+    if (make_room(l, large != NULL))
         return true;
     break_now(l, -ENOMEM);
     return false;
@@ -470,6 +501,18 @@ void link_resume(struct link *l)
     SL_ASSERT(l->held);
     l->held = false;
     receive_more(l);
+}
+
+// A link that is held has no receive in flight.
+void link_resume_and_free(struct link *l)
+{
+    SL_ASSERT(l->held && !l->receiving);
+    if (l->in_at == l->in_len) {
+        free(l->in);
+        l->in = NULL;
+        l->in_at = l->in_len = l->in_cap = 0;
+    }
+    link_resume(l);
 }
 
 // ---- connecting ---------------------------------------------------------------------------------------------------

@@ -3,7 +3,7 @@
 // Those with write caching do not wait. What a request and its response say is fetch_request.c's.
 //
 // No partition holds up the others for long: one that is slow, or is being cut, sits out, and the requests meanwhile wait only
-// briefly at the leader.
+// briefly at the leader. A large response is the exception, since a partition that sits out keeps a copy of its records.
 #include "engine/repl/repl_private.h"
 
 #include "proto/gen/fetch_request.h"
@@ -13,10 +13,12 @@
 #include <stdlib.h>
 
 enum {
-    DISK_WAIT_MS = 50,       // then the others go on
-    CATCH_UP_WAIT_MS = 5000, // the same for background work, whose bytes in memory this bounds
-    BRIEF_WAIT_MS = 20,      // of a request at the leader
-    BACKOFF_FIRST_MS = 2,    // most failures are images that have not arrived on one side
+    DISK_WAIT_MS = 50,      // then the others go on
+    LONG_WAIT_MS = 5000,    // the same for background work and large responses, to bound their memory
+    TURN_RECEIVE_MS = 5000, // then a large response goes on arriving, but others need not wait for it
+    TURN_CHECK_MS = 5,
+    BRIEF_WAIT_MS = 20,   // of a request at the leader
+    BACKOFF_FIRST_MS = 2, // most failures are images that have not arrived on one side
     CONNECT_MS = 5000,
     IDS_SINCE = 13,
     REPLICA_STATE_SINCE = 15,
@@ -37,13 +39,34 @@ uint64_t fetcher_backoff(const struct fetcher *f, uint32_t failures)
 // ---- one round --------------------------------------------------------------------------------------------------------------
 static void answered(struct link_call *c, int rc, const uint8_t *body, uint32_t n)
 {
-    struct fetcher *f = SL_CONTAINER_OF(c, struct fetcher, call);
+    struct fetcher *f = SL_CONTAINER_OF(c, struct fetcher, call.call);
     f->result = rc;
     f->body = body;
     f->body_n = n;
     if (!rc)
         link_hold(&f->peer->link);
     fiber_cond_broadcast(&f->changed);
+}
+
+static void announced(struct link_large_call *c)
+{
+    fiber_cond_broadcast(&SL_CONTAINER_OF(c, struct fetcher, call)->changed);
+}
+
+// Lets the link receive the response that it has announced. Returns the time by which that has to arrive to keep the turn.
+static uint64_t wait_for_turn(struct fetcher *f)
+{
+    struct link *l = &f->peer->link;
+    while (!l->broken && !large_turn_take(&f->x->all->large, &f->turn, f->call.announced))
+        fiber_cond_wait(&f->changed, reactor_now(f->x->r) + TURN_CHECK_MS * REPL_MS);
+    link_resume(l);
+    return reactor_now(f->x->r) + TURN_RECEIVE_MS * REPL_MS;
+}
+
+static void end_turn(struct fetcher *f)
+{
+    if (f->call.announced)
+        large_turn_end(&f->x->all->large, &f->turn);
 }
 
 static void spare_fiber(void *arg)
@@ -95,14 +118,25 @@ static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t
     uint64_t sent = reactor_now(f->x->r), added = f->added_at, got = l->bytes_in;
     uint64_t expected = sent + (uint64_t)m->max_wait_ms * REPL_MS;
     uint64_t timeout = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_SOCKET_TIMEOUT_MS), 1) * REPL_MS;
-    uint64_t deadline = expected + timeout, seen = got;
+    uint64_t deadline = expected + timeout, seen = got, turn_ends = UINT64_MAX;
     f->result = 1;
-    f->call = (struct link_call){.done = answered};
-    link_encode(l, &f->call, &f->request, KEY_FETCH, version, m);
-    link_send(l, &f->call);
+    f->call = (struct link_large_call){
+        .done = answered, .announce = announced, .ordinary = f->x->all->large.ordinary};
+    link_encode(l, &f->call.call, &f->request, KEY_FETCH, version, m);
+    link_send_large(l, &f->call);
     reactor_count(f->x->r, METRIC_REPLICA_FETCHES, 1);
-    while (f->result == 1) {
+    // Without a response, a link is held only for one that it has announced.
+    while (f->result == 1 || (f->result && l->held)) {
+        if (l->held) {
+            turn_ends = wait_for_turn(f);
+            deadline = reactor_now(f->x->r) + timeout;
+            continue;
+        }
         uint64_t now = reactor_now(f->x->r), quiet_at = f->added_at + BACKOFF_FIRST_MS * REPL_MS;
+        if (now >= turn_ends) {
+            end_turn(f);
+            turn_ends = UINT64_MAX;
+        }
         if (l->bytes_in != seen && !SL_CANARY(SLOW_FETCH_DROPPED))
             deadline = now + timeout;
         seen = l->bytes_in;
@@ -114,7 +148,7 @@ static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t
         else if (now >= deadline)
             link_fail(l, -ETIMEDOUT);
         else if (!in_the_way || now < quiet_at || !replace_connection(f))
-            fiber_cond_wait(&f->changed, SL_MIN(until, now + timeout / 8));
+            fiber_cond_wait(&f->changed, SL_MIN(SL_MIN(until, turn_ends), now + timeout / 8));
     }
     settle_spare(f);
     return f->result;
@@ -129,7 +163,8 @@ static void settle(struct followed *t)
 
 static void wait_for_disk(struct fetcher *f)
 {
-    uint64_t until = reactor_now(f->x->r) + (f->catches_up ? CATCH_UP_WAIT_MS : DISK_WAIT_MS) * REPL_MS;
+    uint64_t until =
+        reactor_now(f->x->r) + (f->catches_up || f->call.announced ? LONG_WAIT_MS : DISK_WAIT_MS) * REPL_MS;
     while (f->awaited && reactor_now(f->x->r) < until)
         fiber_cond_wait(&f->changed, until);
     for (struct followed *t = f->by_key; t && f->awaited; t = t->hh.next) {
@@ -205,8 +240,10 @@ static int fetch_once(struct fetcher *f)
     request_fill(f, &request, version, due);
     uint64_t sent_at = reactor_now(f->x->r);
     rc = exchange(f, &request, version);
-    if (rc)
+    if (rc) {
+        end_turn(f);
         return rc;
+    }
     uint64_t received_at = reactor_now(f->x->r);
     health_note_response(f->x->all->health, f->leader, received_at);
     if (kp_fetch_response_decode(&response, f->body, f->body_n, version, &f->arena) < 0)
@@ -215,7 +252,11 @@ static int fetch_once(struct fetcher *f)
         rc = -EPROTO;
     wait_for_disk(f);
     f->disk_bound = reactor_now(f->x->r) - received_at > received_at - sent_at;
-    link_resume(&f->peer->link);
+    if (f->call.announced)
+        link_resume_and_free(&f->peer->link);
+    else
+        link_resume(&f->peer->link);
+    end_turn(f);
     rc = rc ? rc : round_find_ranges(f);
     return rc ? rc : round_prove(f);
 }
@@ -316,6 +357,7 @@ static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_
         .x = x, .leader = leader, .lane = lane, .catches_up = catches_up, .responded_at = reactor_now(x->r)};
     list_init(&f->parts);
     list_init(&f->parked);
+    list_init(&f->turn.node);
     arena_init(&f->arena, REPL_ARENA_MAX);
     fiber_cond_init(&f->changed);
     f->peer = &f->peers[0];

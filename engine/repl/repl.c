@@ -248,9 +248,11 @@ struct repl *repl_start(struct reactor_group *g, const struct placement *pl, con
                         struct health *health)
 {
     struct repl *x = calloc(1, sizeof(*x) + pl->shards * sizeof(x->at[0]));
-    if (x)
-        x->health = health;
-    for (; x && x->n < pl->shards; x->n++)
+    if (!x)
+        return NULL;
+    x->health = health;
+    large_responses_init(&x->large, cfg, pl->shards);
+    for (; x->n < pl->shards; x->n++)
         replicator_init(&x->at[x->n], x, reactor_group_get(g, pl->shard_reactor[x->n]), cfg);
     return x;
 }

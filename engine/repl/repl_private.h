@@ -2,6 +2,7 @@
 #ifndef SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 #define SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 
+#include "engine/client/link_large.h"
 #include "engine/client/peer.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
@@ -13,6 +14,8 @@
 #include "engine/shard/health.h"
 #include "engine/shard/replica.h"
 #include "engine/shard/slow_replicas.h"
+
+#include <pthread.h>
 
 #define REPL_MS UINT64_C(1000000)
 enum {
@@ -58,9 +61,23 @@ struct replicator {
     uint32_t fibers;
 };
 
-// What the reactors share, all of it by atomic operations.
+// The memory of all fetchers for responses above `ordinary` bytes; see large_responses.c.
+struct large_responses {
+    pthread_mutex_t lock;
+    uint64_t limit, taken; // bytes
+    uint32_t ordinary;
+    struct list_node queue;
+};
+
+struct large_turn {
+    struct list_node node; // in the queue, while it waits
+    uint32_t bytes;        // that it has taken
+};
+
+// What the reactors share, by atomic operations unless it has a lock.
 struct repl {
     struct health *health;
+    struct large_responses large;
     uint64_t leader_paid, follower_paid; // throttle.h
     uint32_t handed_over;                // replicators
     uint32_t n;
@@ -135,7 +152,8 @@ struct fetcher {
     struct peer *peer, *spare; // of those: the one that it fetches over, and the one that may replace it
     bool spare_opening;        // a fiber does that
     bool spare_wanted;         // by the request under way
-    struct link_call call;
+    struct link_large_call call;
+    struct large_turn turn;
     struct link_request request;
     int result; // of the call; 1: under way
     const uint8_t *body;
@@ -200,6 +218,12 @@ bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_water
 struct kp_fetch_request;
 void catch_up_on_progress(const struct followed *t); // it has received or written records
 void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m);
+
+// large_responses.c
+void large_responses_init(struct large_responses *all, const struct config *cfg, uint32_t shards);
+// Joins the queue. True: it has left it with the bytes. Nobody is notified, so it has to ask again.
+bool large_turn_take(struct large_responses *all, struct large_turn *t, uint32_t bytes);
+void large_turn_end(struct large_responses *all, struct large_turn *t); // also if it waits, or has none
 
 // repair.c
 void repair_begin(struct replicator *x, struct part *p);  // nothing happens while another is under way
