@@ -272,7 +272,7 @@ static void script_free(struct script *s)
 
 // What every broker says of the cluster: three brokers, 1 the controller, and the topics asked for with three partitions, the
 // leader of each is the broker behind its number.
-static void script_metadata(const struct script_call *c)
+static inline void script_metadata(const struct script_call *c)
 {
     static struct kp_metadata_response_metadata_response_broker brokers[SCRIPT_BROKERS];
     static struct kp_metadata_response_metadata_response_topic topics[8];
