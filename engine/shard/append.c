@@ -218,9 +218,9 @@ static bool repeats_ended_transaction(const struct part *p, const struct shard_a
 void append_duplicate(struct part *p, struct shard_append_part *ap, const struct producer_duplicate *original)
 {
     if (repeats_ended_transaction(p, ap, original)) {
-        append_finish(
-            p->s, ap, KERR_INVALID_TXN_STATE,
-            "the batch has the sequences of one whose transaction has ended: abort, and write it again");
+        append_finish(p->s, ap, KERR_INVALID_TXN_STATE,
+                      "the batch has the sequences of one whose transaction has ended: abort and repeat it, "
+                      "with kafkajs on a new producer");
         return;
     }
     ap->base_offset = original->base_offset;

@@ -419,11 +419,8 @@ static void attempt(struct share_writer *w)
     snprintf(w->source, sizeof(w->source), "%s", meta_find_topic_id(img, &w->part->key.id)->name);
     const struct meta_topic *t = meta_find_topic(img, w->set.letter_topic, strlen(w->set.letter_topic));
     const char *refusal = topic_refusal(net_config(w->net), w->set.letter_topic, t);
-    if (refusal) {
-        if (w->set.letter_topic[0])
-            delay(w, refusal);
-        else
-            drop(w, INT64_MAX, refusal);
+    if (refusal) { // A setting that names no usable topic must not stop the group.
+        drop(w, INT64_MAX, refusal);
         return;
     }
     int32_t partition = t && t->partitions_n ? w->letters.partition % (int32_t)t->partitions_n : -1;

@@ -160,29 +160,32 @@ def refused_letter(apis, broker, upstream):
     same(kept, read(broker, "dlq.compact"), "letters")
 
 
-def topic_repaired(apis, broker, upstream):
-    """The topics take no letters at first. Kafka drops those, and Sluice writes them after the repair."""
-    topics = {"missing": ("dlq.missing", None), "disabled": ("dlq.disabled", {}), "unprefixed": ("failed.jobs", ENABLED)}
-    members = {}
-    for name, (topic, settings) in topics.items():
+def invalid_topics(apis, broker):
+    """The group goes on without letters."""
+    topics = {"dlq.missing": None, "dlq.plain-topic": {}, "no.prefix": ENABLED}
+    for topic, settings in topics.items():
+        name = topic.split(".")[1]
         prepare(broker, name, {KEY + "topic.name": topic}, letters=settings)
-        send(broker, name, [b"early"])
-        members[name] = reject(apis, broker, name, 1)
-        if upstream:
-            settle(members[name])
-    if not upstream:
-        wait_until(lambda: "dead letters are delayed" in broker.log_path.read_text(), 60, "the broker to report the delay")
+        send(broker, name, [b"v"])
+        settle(reject(apis, broker, name, 1))
+        same([], read(broker, topic), f"letters in {topic}")
+
+
+def topic_repaired(apis, broker):
+    """Changed settings apply to a group that is at work."""
+    prepare(broker, "repaired", {KEY + "topic.name": "failed.jobs"}, letters={})
+    send(broker, "repaired", [b"lost"])
+    member = reject(apis, broker, "repaired", 1)
+    settle(member)
     with wire.Connection(broker.host, broker.port) as c:
         same(0, c.alter_config("", {KEY + "topic.name.prefix": ""}, BROKER_RESOURCE), "error of the broker's setting")
-        same(0, c.alter_config("dlq.disabled", ENABLED), "error of the topic's setting")
-    tiering.create(broker, "dlq.missing", 1, ENABLED)  # a broker that knows this topic has the settings
-    for name, member in members.items():
-        send(broker, name, [b"late"])
-        member.take()
-        member.acknowledge((1, 1, share.REJECT))
-        settle(member)
-        letters = [letter(name, 0, None, b"early"), letter(name, 1, None, b"late")]
-        same(letters[upstream:], read(broker, topics[name][0]), f"letters of {name}")
+        same(0, c.alter_config("failed.jobs", ENABLED), "error of the topic's setting")
+    tiering.create(broker, "later", 1, {})  # a broker that knows this topic has the settings
+    send(broker, "repaired", [b"kept"])
+    member.take()
+    member.acknowledge((1, 1, share.REJECT))
+    settle(member)
+    same([letter("repaired", 1, None, b"kept")], read(broker, "failed.jobs"), "letters")
 
 
 def created(apis, broker):
@@ -252,7 +255,7 @@ def tiered(apis, broker):
 
 def metrics(broker):
     """Ours only. They count the tests before this one."""
-    wanted = {"letters": 219, "letters_uncopied": 2, "letters_dropped": 2, "letter_writes_failed": 2}
+    wanted = {"letters": 214, "letters_uncopied": 2, "letters_dropped": 6, "letter_writes_failed": 2}
     wait_until(lambda: tiering.metric(broker, "sluice_share_dead_letters_total") >= wanted["letters"], 30, "the last write to count")
     same(wanted, {name: tiering.metric(broker, f"sluice_share_dead_{name}_total") for name in wanted}, "metrics")
 
@@ -294,11 +297,9 @@ def run(ctx):
     with tiering.directory(ctx) as store:
         own = {"broker.session.timeout.ms": 6000} if ctx.upstream else tiering.config(store)
         apis, broker = Apis(ctx.deps / "jars"), ctx.broker(share.CONFIG | own | {"log.retention.ms": -1})
-        tests = [feature_level, causes, headers_only, compressed, transactional, sizes, deleted]
+        tests = [feature_level, causes, headers_only, compressed, transactional, sizes, deleted, invalid_topics, topic_repaired, created]
         cases = {t.__name__.replace("_", "-"): lambda t=t: t(apis, broker) for t in tests}
         cases["refused-letter"] = lambda: refused_letter(apis, broker, ctx.upstream)
-        cases["topic-repaired"] = lambda: topic_repaired(apis, broker, ctx.upstream)
-        cases["created"] = lambda: created(apis, broker)
         if not ctx.upstream:
             cases |= {"tiered": lambda: tiered(apis, broker), "metrics": lambda: metrics(broker)}
             cases["reported"] = lambda: reported(ctx, apis)
