@@ -20,3 +20,9 @@ int16_t client_min_insync_of(const config_list *settings, int16_t replicas)
     }
     return (int16_t)n;
 }
+
+int16_t client_min_insync_for_copy(int16_t min_insync, int16_t source_replicas, int16_t replicas)
+{
+    int most = source_replicas == min_insync ? replicas : SL_MAX(replicas - 1, 1);
+    return (int16_t)SL_MIN((int)min_insync, most);
+}

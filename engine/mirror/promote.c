@@ -256,13 +256,13 @@ static const char *choose_min_insync(struct cutover *c, const struct compared_to
     if (!theirs && !chosen && ours == 1 && replicas > 1)
         MIRROR_WARN(c, "topic %s has " CLIENT_MIN_INSYNC "=1, and the source's value is not known: check it",
                     t->name);
-    int32_t n =
-        chosen ? ours : SL_MAX(SL_MIN((int32_t)theirs, fewest_in_sync(t->both->target)), (int32_t)ours);
+    int32_t most = client_min_insync_for_copy(theirs, client_replicas_of(t->both->source), replicas);
+    int32_t n = chosen ? ours : SL_MAX(SL_MIN(most, fewest_in_sync(t->both->target)), (int32_t)ours);
     if (n > ours)
         MIRROR_WARN(c, "topic %s gets the setting " CLIENT_MIN_INSYNC "=%d", t->name, n);
     if (n < theirs)
         MIRROR_WARN(c,
-                    "topic %s acknowledges records with %d of the source's %d copies: once it has so many "
+                    "topic %s acknowledges records with %d of the source's %d copies: once it has enough "
                     "replicas in sync, run `sluice topic alter %s " CLIENT_MIN_INSYNC "=%d` on the target",
                     t->name, n, theirs, t->name, theirs);
     return n > ours ? mirror_text(&c->arena, "%d", n) : NULL;

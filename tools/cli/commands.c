@@ -349,7 +349,7 @@ const struct cli_command cli_commands[] = {
      "compaction, record size and timestamps that the source inherits from its "
      "brokers, where the target's brokers differ. If an existing topic differs in these, there is a "
      "warning. A new topic gets at least the source's replication factor and min.insync.replicas; if the "
-     "cluster cannot give those, the command asks first.\n\n" COPY_CHECKS
+     "cluster cannot give those, there is a warning.\n\n" COPY_CHECKS
      "If keys that a copy wrote to a compacted target differ from the source, or "
      "are absent there, --skip-existing "
      "writes nothing, shows some, and exits with 1; --conflicts decides. The same goes for keys that the "

@@ -26,9 +26,8 @@ def copy(ctx):
     source.write("t", b"v")
     cli.run("copy", "t", "--to", target.bootstrap)
     same((3, 2), safety(target, Cli(ctx, target.bootstrap), "t"), "the copy of a topic that inherits its setting")
-    said = cli.error("copy", "t", "--to", alone.bootstrap)
-    check("only 1 of the source's 3 replicas" in said and "--yes" in said and not small.rows("topic", "list"), said)
-    cli.run("copy", "t", "--to", alone.bootstrap, "--yes")
+    said = cli.run("copy", "t", "--to", alone.bootstrap)[1]
+    check("only 1 of the source's 3 replicas" in said, said)
     same("v\n", small.text("consume", "t", "--from", "start", "--to", "end"), "the records on one broker")
     alone.stop()
     source.stop()
@@ -48,7 +47,7 @@ def restore(ctx):
     for note in (d / "sluice.removed" for d in earlier):
         note.write_text(note.read_text().partition("replicas=")[0])
     ways = ("noted", [dirs[leader]], (3, 2)), ("chosen", [dirs[leader], "-r", 1], (1, 1)), ("counted", earlier, (3, 1))
-    for topic, words, want in ways:
+    for topic, words, want in (*ways, ("spare", [dirs[leader], "-r", 2], (2, 1))):
         cli.run("topic", "restore", topic, *words, "--yes")
         same(want, safety(c, cli, topic), f"the topic `{topic}`")
     c.stop()

@@ -51,35 +51,33 @@ static void add_min_insync(struct copy_target *t, int32_t n)
     cli_note(t->c, "topic %s gets " CLIENT_MIN_INSYNC "=%d", t->topic, n);
 }
 
-// Returns whether it stays lower. With more than the brokers that are up, the topic would refuse the records.
-static bool raise_min_insync(struct copy_target *t, int16_t replicas, int32_t brokers)
+// With more than the brokers that are up, the topic would refuse the records.
+static void raise_min_insync(struct copy_target *t, int16_t replicas, int32_t brokers)
 {
-    int32_t wanted = SL_MIN(t->source_min_insync, replicas), n = SL_MIN(wanted, brokers);
+    int32_t wanted = client_min_insync_for_copy(t->source_min_insync, t->source_replicas, replicas),
+            n = SL_MIN(wanted, brokers);
     int32_t usual = SL_MAX(client_min_insync_of(&t->settings, replicas), (int16_t)1);
     if (wanted <= usual || sets_min_insync(t->missing))
-        return false;
+        return;
     if (n > usual)
         add_min_insync(t, n);
     if (n < wanted)
         cli_warn("topic %s does not get the source's " CLIENT_MIN_INSYNC "=%d, because too few brokers are "
                  "up: run `sluice topic alter %s " CLIENT_MIN_INSYNC "=%d%s` when they are back",
                  t->topic, wanted, t->topic, wanted, t->where);
-    return n < wanted;
 }
 
-bool copy_replicas_plan(struct copy_target *t)
+void copy_replicas_plan(struct copy_target *t)
 {
     if (!t->missing || t->source_replicas <= 1)
-        return false;
+        return;
     int32_t brokers = (int32_t)client_nodes_n(t->client);
     bool chosen = t->missing->replication_factor > 0;
     int16_t replicas = t->missing->replication_factor;
     if (!chosen)
         replicas = raise_replicas(t, brokers);
-    bool fewer = !chosen && replicas < t->source_replicas;
-    if (fewer)
+    if (!chosen && replicas < t->source_replicas)
         cli_warn("topic %s gets only %d of the source's %d replicas, because the cluster refuses more",
                  t->topic, replicas, t->source_replicas);
-    fewer |= raise_min_insync(t, replicas, brokers);
-    return fewer && t->source; // a restore is an emergency, and its source is no alternative
+    raise_min_insync(t, replicas, brokers);
 }

@@ -370,7 +370,7 @@ bool copy_target_begin(struct copy_target *t, bool ask)
     if (!check_existing(t))
         return false;
     ask |= copy_keys_judge(t);
-    ask |= copy_replicas_plan(t);
+    copy_replicas_plan(t);
     if (!copy_keys_settle(t) || !copy_settings_check(t, ask) || (t->missing && !create(t)))
         return false;
     if (t->skipped)

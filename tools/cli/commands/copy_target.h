@@ -144,8 +144,8 @@ void copy_keys_free(struct copy_keys *keys);
 
 // ---- copy_replicas.c
 // Raises a missing topic's replication factor, unless it has one, and its min.insync.replicas to the source's. Warns of what the
-// cluster cannot give, and returns whether to ask.
-bool copy_replicas_plan(struct copy_target *t);
+// cluster cannot give: that destroys nothing.
+void copy_replicas_plan(struct copy_target *t);
 
 // ---- copy_settings.c
 // Sets `settings`, `batch_max`, `stored_codec` and `compacts`, and defers what an interrupted attempt has left lifted.
