@@ -171,7 +171,7 @@ void fetch_convert(struct fetch_state *st, void (*done)(struct fetch_state *st, 
 
 // Whether the request is that of a client that would deliver fillers as records.
 bool fetch_must_hide_fillers(const struct req *r, const struct kp_fetch_request *m);
-// Ends the records of the last round before the first filler. True: they begin with one, so the offset has moved, and a round is due.
+// Takes the fillers out of the records of the last round. True: there was nothing else, so the offset has moved, and a round is due.
 bool fetch_hide_fillers(struct fetch_state *st);
 // Responds with what the last round brought; the session, if any, is let go.
 void fetch_respond(struct fetch_state *st);

@@ -242,20 +242,62 @@ bool fetch_must_hide_fillers(const struct req *r, const struct kp_fetch_request 
     return !p->log_start_offset && p->partition_max_bytes == m->max_bytes;
 }
 
+static bool is_filler(const uint8_t *head)
+{
+    return batch_magic(head) == BATCH_MAGIC_V2 && batch_producer_id(head) == FILLER_PRODUCER_ID &&
+           batch_attributes(head) & BATCH_ATTR_CONTROL;
+}
+
+// The records without the fillers. While `pieces` is NULL they are only counted.
+struct kept {
+    struct log_piece *pieces;
+    uint32_t pieces_n, bytes;
+    const uint8_t *end; // of the last piece
+};
+
+static void keep_bytes(struct cursor *c, size_t n, struct kept *to)
+{
+    to->bytes += (uint32_t)n;
+    for (size_t k; n; n -= k) {
+        const struct log_piece *from = c->piece + (c->at == c->piece->len);
+        const uint8_t *p = from->p + (from == c->piece ? c->at : 0);
+        k = SL_MIN(n, (size_t)(from->p + from->len - p));
+        bool goes_on = p == to->end && p != from->p;
+        to->pieces_n += !goes_on;
+        if (to->pieces && !goes_on)
+            to->pieces[to->pieces_n - 1] = (struct log_piece){.ext = from->ext, .p = p};
+        if (to->pieces)
+            to->pieces[to->pieces_n - 1].len += (uint32_t)k;
+        to->end = p + k;
+        cursor_take(c, NULL, k);
+    }
+}
+
+// Returns the offset behind the last filler, or -1 without any.
+static int64_t leave_out_fillers(const struct shard_fetch_part *from, struct kept *to)
+{
+    struct cursor c = {.piece = from->pieces, .left = from->bytes};
+    uint8_t head[BATCH_HEADER_SIZE];
+    int64_t behind = -1;
+    while (c.left >= sizeof(head)) {
+        struct cursor ahead = c;
+        cursor_take(&ahead, head, sizeof(head));
+        size_t n = batch_length(head) < 0 ? c.left : SL_MIN(batch_size(head), c.left);
+        if (is_filler(head)) {
+            behind = batch_base_offset(head) + batch_last_offset_delta(head) + 1;
+            cursor_take(&c, NULL, n);
+        } else {
+            keep_bytes(&c, n, to);
+        }
+    }
+    return behind;
+}
+
 // The connection's watches and the shard keep their own view of the part.
-static struct shard_fetch_part *keep_first(struct req *r, struct fetch_part *p, uint32_t bytes)
+static struct shard_fetch_part *own_view(struct req *r, struct fetch_part *p)
 {
     struct shard_fetch_part *in = req_alloc(r, sizeof(*in));
-    struct log_piece *pieces = req_alloc_array(r, p->in->pieces_n, sizeof(*pieces));
     *in = *p->in;
-    in->bytes = bytes;
-    for (in->pieces_n = 0; bytes; in->pieces_n++) {
-        struct log_piece *piece = &pieces[in->pieces_n];
-        *piece = in->pieces[in->pieces_n];
-        piece->len = SL_MIN(piece->len, bytes);
-        bytes -= piece->len;
-    }
-    in->pieces = pieces;
     p->in = in;
     return in;
 }
@@ -263,33 +305,25 @@ static struct shard_fetch_part *keep_first(struct req *r, struct fetch_part *p, 
 bool fetch_hide_fillers(struct fetch_state *st)
 {
     struct fetch_part *p = st->parts;
+    struct kept kept = {0};
     if (!st->parts_n || !p->in || p->in->error)
         return false;
-    struct cursor c = {.piece = p->in->pieces, .left = p->in->bytes};
-    int64_t asked = p->want.offset;
-    uint32_t kept = 0;
-    uint8_t head[BATCH_HEADER_SIZE];
-    while (c.left >= sizeof(head)) {
-        struct cursor ahead = c;
-        cursor_take(&ahead, head, sizeof(head));
-        bool is_filler = batch_magic(head) == BATCH_MAGIC_V2 &&
-                         batch_producer_id(head) == FILLER_PRODUCER_ID &&
-                         batch_attributes(head) & BATCH_ATTR_CONTROL;
-        if (is_filler && kept) {
-            (void)keep_first(st->r, p, kept);
-            break;
-        }
-        if (is_filler)
-            p->want.offset = batch_base_offset(head) + batch_last_offset_delta(head) + 1;
-        else if (p->want.offset != asked || batch_length(head) < 0)
-            break;
-        size_t n = SL_MIN(batch_size(head), c.left);
-        kept += is_filler ? 0 : (uint32_t)n;
-        cursor_take(&c, NULL, n);
+    int64_t behind = leave_out_fillers(p->in, &kept);
+    if (behind >= 0 && !kept.bytes) {
+        st->hidden += behind - p->want.offset;
+        p->want.offset = behind;
+        return true;
     }
-    st->hidden += p->want.offset - asked;
+    if (behind >= 0) {
+        kept = (struct kept){.pieces = req_alloc_array(st->r, kept.pieces_n, sizeof(*kept.pieces))};
+        (void)leave_out_fillers(p->in, &kept);
+        struct shard_fetch_part *in = own_view(st->r, p);
+        in->pieces = kept.pieces;
+        in->pieces_n = kept.pieces_n;
+        in->bytes = kept.bytes;
+    }
     // It closes its connection after an empty response, unless the high watermark is its own offset.
     if (st->hidden && !p->in->bytes)
-        keep_first(st->r, p, 0)->high_watermark = asked - st->hidden;
-    return p->want.offset != asked;
+        own_view(st->r, p)->high_watermark = p->want.offset - st->hidden;
+    return false;
 }

@@ -212,6 +212,7 @@ def kafka_go_reads(g, offsets):
         same([9], [b.base_offset + b.last_delta for b, _ in batch.batches(c.fetch(t.name, 0, 1).records)], "what other clients get")
         same((0, 1, 11), t.append(records(10, 10, b"b")), "the next record")
         same((11, [10]), kafka_go_fetch(c, t.name, 5), "the batches behind the filler")
+        same((11, [0, 10]), kafka_go_fetch(c, t.name, 0), "the batches on both sides of the filler, in one response")
 
 
 def client_reads(ctx, broker, kind, offsets):
