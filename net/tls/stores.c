@@ -87,6 +87,10 @@ void tls_settings_read(struct tls_settings *s, const struct tls_listener *l, con
         if (v && KEYS[i].kind == LOCATION)
             look_at_file(s, v);
     }
+    // Borrowers may use the static truststore beside a dynamic one, so its change is a renewal too.
+    const char *configured = cfg_listener_str(l->cfg, l->l->name, CFG_SSL_TRUSTSTORE_LOCATION);
+    if (l->borrowers && configured && dynamic_value(l, CFG_SSL_TRUSTSTORE_LOCATION, dynamic, n))
+        (void)tls_store_stamp(configured, &s->fingerprint);
 }
 
 void tls_settings_free(struct tls_settings *s)
@@ -177,30 +181,34 @@ static bool has_issued(X509 *authority, SSL_CTX *server)
     return verified;
 }
 
-// The trusted authority of the listener's certificate, or NULL. It lives as long as `ctx`, which may be NULL.
-static X509 *find_issuer(SSL_CTX *ctx, const struct tls_listener *l)
+static bool trusts_listener(SSL_CTX *ctx, const struct tls_listener *l)
 {
-    STACK_OF(X509) *trusted = ctx ? X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx)) : NULL;
-    X509 *issuer = NULL;
-    for (int i = 0; i < sk_X509_num(trusted) && !issuer; i++)
-        issuer = has_issued(sk_X509_value(trusted, i), l->stores.server) ? sk_X509_value(trusted, i) : NULL;
+    STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx));
+    bool found = false;
+    for (int i = 0; i < sk_X509_num(trusted) && !found; i++)
+        found = has_issued(sk_X509_value(trusted, i), l->stores.server);
     sk_X509_pop_free(trusted, X509_free);
-    return issuer;
+    return found;
 }
 
-// A dynamic truststore may have only the authority of the listener's clients, and a borrower could then reach no broker. So it also
-// gets the one authority of the listener's present certificate, if the truststore of the static configuration has that now.
-static void add_configured_issuer(SSL_CTX *ctx, const struct tls_settings *s, const struct tls_borrower *to)
+// A dynamic truststore that does not trust the listener's own certificate is one for its clients, and a borrower could reach no broker
+// by it. So the borrower also gets the truststore of the static configuration, as it is now.
+static void add_static_trust(SSL_CTX *ctx, const struct tls_settings *s, const struct tls_borrower *to)
 {
     char why[600];
     struct tls_settings configured;
     tls_settings_read(&configured, s->of, NULL, 0);
     bool wanted = !*configured.fault && configured.fingerprint != s->fingerprint && s->of->stores.server &&
-                  !find_issuer(ctx, s->of);
+                  !trusts_listener(ctx, s->of);
     SSL_CTX *other = wanted ? make_for(&configured, to, why, sizeof(why)) : NULL;
-    X509 *issuer = find_issuer(other, s->of);
-    if (issuer)
-        (void)X509_STORE_add_cert(SSL_CTX_get_cert_store(ctx), issuer);
+    if (other) { // Its store is the base, since it may look authorities up in a directory.
+        X509_STORE *both = SSL_CTX_get_cert_store(other);
+        STACK_OF(X509) *trusted = X509_STORE_get1_all_certs(SSL_CTX_get_cert_store(ctx));
+        for (int i = 0; i < sk_X509_num(trusted); i++)
+            (void)X509_STORE_add_cert(both, sk_X509_value(trusted, i));
+        sk_X509_pop_free(trusted, X509_free);
+        SSL_CTX_set1_cert_store(ctx, both);
+    }
     SSL_CTX_free(other);
     tls_settings_free(&configured);
 }
@@ -210,7 +218,7 @@ void tls_settings_lend(const struct tls_settings *s, const struct tls_borrower *
     char why[600];
     SSL_CTX *ctx = make_for(s, to, why, sizeof(why));
     if (ctx) {
-        add_configured_issuer(ctx, s, to);
+        add_static_trust(ctx, s, to);
         link_security_use_tls(to->security, ctx);
     } else {
         sl_log(SL_WARN, "net", "the console or the registry cannot use the stores of listener %s: %s",

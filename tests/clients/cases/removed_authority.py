@@ -138,6 +138,14 @@ def dynamic_truststore(s):
     s.distrusts(s.old)
 
 
+def static_beside_dynamic(s):
+    """The dynamic truststore has only the authority of clients, and the brokers' own leaves the static one."""
+    s.renew(lambda: s.cli.run("config", "set", "broker", "1", f"{DYNAMIC}={s.new.crt}"))
+    s.logs_in()
+    s.replace(s.trust, s.new.crt)
+    s.distrusts(s.old)
+
+
 def run(ctx):
     def play(test):
         with contextlib.closing(Advertised()) as address:
@@ -145,5 +153,5 @@ def run(ctx):
 
     if ctx.upstream:
         return
-    for test in (in_three_steps, before_the_certificate, dynamic_truststore):
+    for test in (in_three_steps, before_the_certificate, dynamic_truststore, static_beside_dynamic):
         ctx.results.run(f"removed_authority/{test.__name__.replace('_', '-')}", lambda test=test: play(test), ctx.logs)
