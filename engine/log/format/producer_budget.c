@@ -20,15 +20,26 @@ static uint64_t tight_from(uint64_t limit)
     return limit - limit / 16;
 }
 
-static uint64_t overfull_from(const struct producer_budget *b)
+// Timestamps can be wrong, so a limit that is lowered does not let them decide.
+static uint64_t unlowered(const struct producer_budget *b)
 {
-    return SL_CANARY(STAMPS_EVICT_EARLY) ? near_from(b->limits.entries) : b->limits.followed;
+    uint64_t entries = b->limits.entries;
+    return SL_MAX(entries, producer_budget_limit(b));
 }
 
-// Timestamps can be wrong, so they evict only enough for a follower or a start to go on for a while.
+static bool expects_retries(const struct producer_budget *b)
+{
+    return b->restarted && !SL_CANARY(STAMPS_EVICT_EARLY);
+}
+
+static uint64_t overfull_from(const struct producer_budget *b)
+{
+    return expects_retries(b) ? b->limits.followed : tight_from(unlowered(b));
+}
+
 static uint64_t stamped_goal(const struct producer_budget *b)
 {
-    return tight_from(overfull_from(b));
+    return expects_retries(b) ? tight_from(b->limits.followed) : near_from(unlowered(b));
 }
 
 void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits)
@@ -47,11 +58,13 @@ void producer_budget_init(struct producer_budget *b, struct producer_limits limi
     *b = (struct producer_budget){.loading = {.on = true, .wall_ms = wall_ms}};
     producer_budget_set_limits(b, limits);
     list_init(&b->loading.states);
+    b->restarted = true;
 }
 
 void producer_budget_loaded(struct producer_budget *b, uint32_t now)
 {
     b->loading.on = false;
+    b->restarted = b->used >= near_from(b->limits.entries);
     for (struct list_node *n; (n = list_pop_front(&b->loading.states));)
         list_entry(n, struct producer_state, loading)->inherited_at = now;
 }

@@ -31,6 +31,7 @@ struct producer_budget {
     } limits;
     struct state_budget *state; // counts the entries. The owner may set it before other threads run
     _Atomic bool is_default;    // `state` decides the limit. The owner sets it
+    _Atomic bool restarted;     // a start has loaded entries up to near the limit, less than five minutes ago
     _Atomic uint64_t returned;  // entries that returning producers have taken of their reserve
     _Atomic uint64_t used, states;
     _Atomic uint64_t squares; // the sum of each state's count, squared
@@ -74,8 +75,9 @@ bool producer_budget_is_near(const struct producer_budget *b);
 bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule);
 // Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
 bool producer_budget_is_tight(const struct producer_budget *b);
-// Whether timestamps may begin an eviction. That is at b->limits.followed, where replication would otherwise stall. Below it only new
-// producers wait, which is better than to store a retry twice.
+// Whether timestamps may begin an eviction. During and after a restart that is at b->limits.followed, where replication would otherwise
+// stall: new producers wait, which is better than to store the restart's retries twice. Otherwise it is shortly before the limit, so that
+// a replica that catches up takes no memory from the other partitions.
 bool producer_budget_is_overfull(const struct producer_budget *b);
 // Whether the entries take more than their part, so that the idle ones should leave the memory to other state.
 bool producer_budget_borrows(const struct producer_budget *b);

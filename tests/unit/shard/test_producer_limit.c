@@ -222,15 +222,6 @@ static int replicate(struct broker *b, int topic, int64_t timestamp, bool behind
     return t_replicate(b, topic, batch, n, 5, behind);
 }
 
-// Entries with old timestamps make room within a tick.
-static void replicate_soon(struct broker *b, bool behind)
-{
-    if (!replicate(b, 0, 1, behind))
-        return;
-    fiber_sleep(T_SECOND + T_SECOND / 10);
-    assert_int_equal(replicate(b, 0, 1, behind), 0);
-}
-
 static void follow(struct broker *b)
 {
     t_own_replicas(b);
@@ -238,14 +229,10 @@ static void follow(struct broker *b)
     open_topic(b, 1, "__consumer_offsets");
     for (int topic = 0; topic < 2; topic++)
         replica_follow(shard_find(b->s, &b->topics[topic].id, 0), 5);
-    for (int i = 0; i < 5 * LIMIT; i++) {
-        assert_true(i >= FOLLOWED || budget.used == (uint64_t)i);
-        replicate_soon(b, true);
-    }
+    for (int i = 0; i < 5 * LIMIT; i++) // an old backlog does not wait
+        assert_int_equal(replicate(b, 0, 1, true), 0);
+    assert_true(budget.used <= LIMIT);
     uint32_t taken = 0;
-    for (; taken < FOLLOWED - 1; taken++)
-        replicate_soon(b, false);
-    fiber_sleep(T_SECOND);
     while (!replicate(b, 0, 1, false))
         assert_in_range(++taken, 1, FOLLOWED);
     assert_in_range(taken, FOLLOWED - 1, FOLLOWED);
