@@ -336,7 +336,8 @@ static int recover_absent(struct recovery *run, struct job *j, const struct log_
 }
 
 // A log that the deletion had not reached is recovered, so that its files get the journal's records, and meta_begin deletes it. A note
-// counts only if the journal has no records: it may be from an earlier deletion. A log with a fence and no note was not to be kept (S3).
+// counts only if the journal has no records: it may be from an earlier deletion. A log with a fence and no note stays, since it may be
+// the only copy: 0.9.0 wrote the note after the fence.
 static int recover_deleted(struct recovery *run, struct job *j)
 {
     char path[SL_PATH_BYTES];
@@ -348,10 +349,12 @@ static int recover_deleted(struct recovery *run, struct job *j)
     SL_LOG_EVERY(1000, SL_INFO, "broker", "an interrupted deletion is finished topic=%s", j->topic->name);
     const struct store_log *sl = store_find_log(b->dirs[dir].store, &j->topic->id, j->partition);
     meta_log_config(meta_boot_image(b->meta)->config, j->topic, j->partition, &lc);
-    bool keeps = !(sl && sl->deleted) && SL_MAX(lc.file_delete_delay_ms, lc.topic_delete_delay_ms) > 0;
+    bool keeps = SL_MAX(lc.file_delete_delay_ms, lc.topic_delete_delay_ms) > 0;
     job_path(run, j, dir, "", path);
     if (!sl || sl->deleted)
         rc = log_finish_keeping(path, j->topic->name, &j->topic->id, j->partition);
+    if (!rc && keeps && sl && sl->deleted)
+        return recover_leave_deleted(run, j, (uint32_t)dir, 0, "its deletion was interrupted");
     if (!rc && keeps) {
         rc = recover_in(run, j, (uint32_t)dir, &lc);
         return rc == -ENOENT ? 0 : rc;
