@@ -158,6 +158,13 @@ static void read_extensions(struct link_security *s)
     }
 }
 
+static uint32_t login_patience_ms;
+
+void link_security_set_patience(uint32_t ms)
+{
+    login_patience_ms = ms;
+}
+
 static int64_t backoff(const struct link_security *s, enum cfg_key key, const char *otherwise)
 {
     int64_t ms = strtoll(either(value(s, cfg_key_name(key)), otherwise), NULL, 10);
@@ -193,7 +200,7 @@ static int start_bearer(struct link_security *s, char *err, size_t cap)
         .jwt_grant = uses_jwt_grant(s),
         .backoff_ms = backoff(s, CFG_SASL_LOGIN_RETRY_BACKOFF_MS, "100"),
         .backoff_max_ms = backoff(s, CFG_SASL_LOGIN_RETRY_BACKOFF_MAX_MS, "10000"),
-        .retries_first = !s->listener}; // A node's start must not wait: its connections retry.
+        .patience_ms = login_patience_ms};
     read_extensions(s);
     s->bearer = bearer_start(&cfg, err, cap);
     return s->bearer ? 0 : -EINVAL;

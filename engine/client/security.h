@@ -30,6 +30,9 @@ int link_security_load(struct link_security *s, const char *path, char *err, siz
 int link_security_resolve(struct link_security *s, char *err, size_t cap);
 // Resolves and checks the settings, reads stores and fetches a first token: it blocks. 0, or -EINVAL with `err`, without a secret.
 int link_security_finish(struct link_security *s, char *err, size_t cap);
+// For the whole process, before other threads run: link_security_finish may retry an OAuth provider for this long. The default is 0, since
+// a broker's start must not wait for one.
+void link_security_set_patience(uint32_t ms);
 void link_security_free(struct link_security *s); // NULL is allowed
 
 // The protocol and TLS settings of `base`, finished or not, with another user of PLAIN or SCRAM. `mechanism` NULL: that of base.

@@ -310,6 +310,8 @@ static bool take_common(struct cli *c)
         return false;
     }
     c->timeout_ms = (uint32_t)ms;
+    if (timeout)
+        link_security_set_patience(c->timeout_ms);
     return true;
 }
 

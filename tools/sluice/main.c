@@ -7,6 +7,7 @@
 
 #include "engine/base/allocator.h"
 #include "engine/base/err.h"
+#include "engine/client/security.h"
 #include "tools/cli/command.h"
 #include "tools/cli/compat/compat.h"
 #include "tools/cli/out.h"
@@ -44,6 +45,7 @@ int main(int argc, char **argv)
 {
     allocator_configure();
     char name[64];
+    link_security_set_patience(UINT32_MAX);
     signal_ends_init(SIGINT);
     signal_ends_init(SIGTERM);
     SL_ASSERT(atexit(out_check_at_exit) == 0);

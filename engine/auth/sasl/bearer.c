@@ -146,8 +146,8 @@ static int64_t refresh(void *arg)
 {
     struct bearer *b = arg;
     char why[WHY_MAX] = "";
-    bool retries = b->cfg.retries_first && !b->has_run;
-    char *token = fetch_with_retries(b, retries ? b->cfg.backoff_max_ms : 0, why, sizeof(why));
+    int64_t patience_ms = b->has_run ? 0 : SL_MIN(b->cfg.patience_ms, b->cfg.backoff_max_ms);
+    char *token = fetch_with_retries(b, patience_ms, why, sizeof(why));
     b->has_run = true;
     pthread_mutex_lock(&b->lock);
     memcpy(b->why, why, sizeof(why));

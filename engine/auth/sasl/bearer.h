@@ -19,8 +19,7 @@ struct bearer_config { // its texts outlive the bearer
     bool jwt_grant;
     // The pause after a failed request doubles from the first of these to the second.
     int64_t backoff_ms, backoff_max_ms;
-    bool
-        retries_first; // the first token is retried for backoff_max_ms, while the provider's failures may pass
+    int64_t patience_ms; // the first token is retried for this long, but no longer than backoff_max_ms
 };
 
 // Blocks for the first token, which may fail: bearer_token tells. NULL, with `err`: the settings are wrong.

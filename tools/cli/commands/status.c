@@ -160,6 +160,7 @@ int status_ready(struct cli *c)
         return cli_wrong(c, "--wait %s: must be a duration such as 30s", text);
     if (!cli_option(c, "timeout"))
         c->timeout_ms = 3000;
+    link_security_set_patience(c->timeout_ms);
     uint64_t until = reactor_now(reactor_current()) + (uint64_t)ms * MS;
     if (cli_option(c, "from-env") && registry_env_is_alone())
         return registry_ready(c, until);
