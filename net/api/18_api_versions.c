@@ -164,15 +164,15 @@ static void start(struct req *r)
     } else if (is_misrouted(r, &m)) {
         out.error_code = KERR_REBOOTSTRAP_REQUIRED;
     } else {
+        if (r->version >= 3)
+            snprintf(r->conn->seen.software, sizeof(r->conn->seen.software), "%.*s %.*s",
+                     m.client_software_name.n, m.client_software_name.p, m.client_software_version.n,
+                     m.client_software_version.p);
         add(r, &out, all, n, first_hidden_key(r, &m));
         if (r->version >= 3)
             features(r, &out);
     }
     r->conn->seen.api_versions_v0 |= r->version == 0;
-    if (r->version >= 3 && !out.error_code)
-        snprintf(r->conn->seen.software, sizeof(r->conn->seen.software), "%.*s %.*s",
-                 m.client_software_name.n, m.client_software_name.p, m.client_software_version.n,
-                 m.client_software_version.p);
     REQ_RESPOND(r, &out, api_versions_response);
 }
 

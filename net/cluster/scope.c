@@ -102,13 +102,19 @@ static bool is_forwarded(const struct net *n, int16_t key)
     return api_forwardable(key) && cfg_clustered(n->cfg.cfg);
 }
 
+static bool is_java(const struct conn *c)
+{
+    static const char NAME[] = "apache-kafka-java ";
+    return strncmp(c->seen.software, NAME, strlen(NAME)) == 0;
+}
+
 // Nodes learn a controller's versions from a shared listener too, so it must not repeat those of the previous controller.
 bool api_announced(const struct conn *c, int16_t key, int16_t *min, int16_t *max)
 {
     if (is_forwarded(c->net, key) && !serves_controller(c))
         node_narrow_to_controller(c->net->r, key, min, max);
-    // librdkafka logs a line for an offer of telemetry. A client that has seen the offer still gets responses later.
-    if (is_telemetry(key) && !telemetry_has_subscriptions(c->net))
+    // librdkafka logs a line for an offer of telemetry. Java's clients log none, and without an offer never ask again.
+    if (is_telemetry(key) && !is_java(c) && !telemetry_has_subscriptions(c->net))
         return false;
     return api_served(c, key) && *min <= *max;
 }

@@ -7,7 +7,7 @@ import subprocess
 
 from cases.metrics import get, page_is_sound
 from lib import debian, drivers, wire
-from lib.results import same
+from lib.results import check, same
 from lib.spec import Apis, Caller
 from lib.wait import free_port, wait_until
 
@@ -67,6 +67,10 @@ def offered(broker):
 def offers(c, broker):
     """librdkafka logs a line for an offer, so there is none without a subscription. The APIs are served all the same."""
     same([], offered(broker), "APIs that are offered without a subscription")
+    java = Caller(c.apis, broker.host, broker.port, "java")
+    listed = java.call("ApiVersions", 3, {"ClientSoftwareName": "apache-kafka-java", "ClientSoftwareVersion": "4.4.0"})["ApiKeys"]
+    check({71, 72} <= {api["ApiKey"] for api in listed}, "Java's clients get no offer, and would never ask again")
+    java.close()
     subscribe(c, "brief", metrics="*")
     wait_until(lambda: offered(broker) == [71, 72], 60, "the offer")
     removal = {"ResourceType": 16, "ResourceName": "brief", "Configs": [{"Name": "metrics", "ConfigOperation": 1, "Value": None}]}
