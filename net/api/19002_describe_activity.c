@@ -55,7 +55,7 @@ static void add_connection(struct state *st, const struct census_row *c)
         .open = c->open,
         .throttled = c->throttled,
         .internal = c->internal,
-        .refused = c->seen.refused};
+        .not_refused = !c->seen.refused};
 }
 
 static void add_connections(struct state *st, const struct net *n)

@@ -120,7 +120,7 @@ static void put_connection(struct sbuf *out, int32_t node,
     json_put_bool(out, "open", c->open);
     json_put_bool(out, "throttled", c->throttled);
     json_put_bool(out, "internal", c->internal);
-    json_put_bool(out, "refused", c->refused);
+    json_put_bool(out, "refused", !c->not_refused);
     sbuf_putc(out, '}');
 }
 

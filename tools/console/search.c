@@ -461,15 +461,14 @@ static bool holds_for_number(struct search *s, const struct condition *c, struct
 
 // Whether a condition on the key or value `b` holds, with OP_NE as OP_EQ. *tree is its JSON, which the first condition parses.
 static enum search_verdict judge_part(struct search *s, const struct condition *c, struct record_bytes b,
-                                      bool undecoded, const struct json **tree)
+                                      bool undecoded, bool may_be_number, const struct json **tree)
 {
     static const struct json null = {.type = JSON_NULL};
     char why[200] = "";
     bool whole = !c->steps_n;
-    if (whole && c->root == ROOT_KEY && holds_for_number(s, c, b))
+    if (whole && may_be_number && holds_for_number(s, c, b))
         return SEARCH_YES;
-    if (whole && c->root == ROOT_KEY && c->numeric &&
-        key_as_number(s, b).len) // a large one looks like a schema id
+    if (whole && may_be_number && c->numeric && key_as_number(s, b).len) // a large one looks like a schema id
         undecoded = false;
     if (whole && !c->quoted && !strcmp(sbuf_cstr(&c->literal), "null")) // a tombstone needs no schema
         undecoded = false;
@@ -487,6 +486,8 @@ enum search_verdict search_judge(struct search *s, const struct record *r, struc
 {
     const struct json *trees[2] = {NULL, NULL}; // by root
     bool unknown = !finds_text(s, r);
+    // Beside a value that has a schema, a key that begins like a schema id probably has one too.
+    bool may_be_number = !(undecoded.key && undecoded.value && r->value.len != r->key.len);
     if (unknown && !undecoded.value && !(undecoded.key && !key_as_number(s, r->key).len))
         return SEARCH_NO;
     arena_reset(&s->trees);
@@ -495,9 +496,9 @@ enum search_verdict search_judge(struct search *s, const struct record *r, struc
         if (c->root == ROOT_HEADER)
             holds = holds_in_headers(s, c, r) ? SEARCH_YES : SEARCH_NO;
         else if (c->root == ROOT_KEY)
-            holds = judge_part(s, c, r->key, undecoded.key, &trees[ROOT_KEY]);
+            holds = judge_part(s, c, r->key, undecoded.key, may_be_number, &trees[ROOT_KEY]);
         else
-            holds = judge_part(s, c, r->value, undecoded.value, &trees[ROOT_VALUE]);
+            holds = judge_part(s, c, r->value, undecoded.value, false, &trees[ROOT_VALUE]);
         if (holds == (c->op == OP_NE ? SEARCH_YES : SEARCH_NO))
             return SEARCH_NO;
         unknown |= holds == SEARCH_UNKNOWN;

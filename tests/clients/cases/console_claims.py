@@ -179,6 +179,7 @@ class Claims(Forms):
         sawtooth, one = [10**7 * (i % 89) for i in range(90)], [(360 * GB, 10 * GB)]
         same(["4.17 days"], self.forecast(steady, one), "at a steady rate")
         same(["4.17 days"], self.forecast(late, one), "after idle time")
+        same(["4.17 days"], self.forecast([0] * 88 + [89 * 10**7] * 2, one), "after one burst")
         same(["–"], self.forecast(sawtooth, one), "while retention frees what is written")
         same(["8.33 days"] * 2, self.forecast(steady, [(360 * GB, 600 * GB)] * 2), "on two volumes of one size")
         same(["4.17 days"] * 2, self.forecast(steady, [(360 * GB, 100 * GB)] * 2), "on one volume")

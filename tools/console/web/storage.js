@@ -18,8 +18,9 @@ function growth({ grown, step }) {
     const rate = (/** @type {typeof seen} */ samples, /** @type {number} */ sign) =>
         sum(samples.slice(1).map((s, i) => Math.max(0, sign * (s.size - samples[i].size)))) / (now - samples[0].at);
     const older = seen.filter(s => s.at <= now - RECENT_S).length;
-    const mean = rate(seen, 1), recent = rate(seen.slice(older - 1), 1);
-    return (recent > FASTER * mean ? recent : mean) - rate(seen, -1);
+    const last = seen.slice(older - 1), mean = rate(seen, 1), recent = rate(last, 1);
+    const lasts = last.slice(1).filter((s, i) => s.size > last[i].size).length > (last.length - 1) / 2; // unlike one burst
+    return (lasts && recent > FASTER * mean ? recent : mean) - rate(seen, -1);
 }
 
 /** Bytes of all logs on a directory's volume. Kafka's protocol names no volumes, so the directories of a host count as one
