@@ -285,13 +285,33 @@ static int run_command(struct dev *d)
     return launcher_exit_status(status);
 }
 
-// Data that is about to be removed needs no clean shutdown.
+// Data that is about to be removed needs no clean shutdown. Another stop signal cuts one short.
 static void stop_nodes(struct dev *d)
 {
-    for (int i = 0; i < d->nodes_n; i++)
-        launcher_signal(&d->nodes[i].process, d->kept_dir ? SIGTERM : SIGKILL);
-    for (int i = 0; i < d->nodes_n; i++)
-        launcher_wait(&d->nodes[i].process);
+    int sig = d->kept_dir ? SIGTERM : SIGKILL;
+    for (bool signals = true, runs = true; runs;) {
+        runs = false;
+        for (int i = 0; i < d->nodes_n; i++) {
+            struct launched *node = &d->nodes[i].process;
+            if (signals) {
+                launcher_signal(node, sig);
+                launcher_signal(node, SIGCONT); // A test may have paused it.
+            }
+            runs |= launcher_check(node);
+        }
+        signals = runs && await_signal(d).si_signo != SIGCHLD;
+        sig = SIGKILL;
+    }
+}
+
+// A shell goes on with its script after Ctrl-C unless its child has died of SIGINT.
+static void die_of_interrupt(void)
+{
+    sigset_t interrupt;
+    sigemptyset(&interrupt);
+    sigaddset(&interrupt, SIGINT);
+    (void)raise(SIGINT);
+    sigprocmask(SIG_UNBLOCK, &interrupt, NULL);
 }
 
 static int status_of_failed_start(const struct dev *d)
@@ -314,5 +334,7 @@ int command_dev(int argc, char **argv)
     if (!dev_remove_dir(&d) && !status)
         status = EXIT_FAILURE;
     arena_free(&d.arena);
+    if (status == 128 + SIGINT)
+        die_of_interrupt();
     return status;
 }

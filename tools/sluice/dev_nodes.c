@@ -3,19 +3,21 @@
 // The directory has node-N with the data of node N, and node-N.log with its output.
 #include "tools/sluice/dev.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <ftw.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
-#include <xxhash.h>
 
 #include "engine/base/must.h"
 #include "engine/base/uuid.h"
 #include "engine/io/sys/ports.h"
+#include "engine/log/format/textfiles.h"
 
 // None of these changes what an acknowledgement means.
 static const char *const QUICK_AND_SMALL[] = {
@@ -35,14 +37,23 @@ static const char *data_dir(struct dev *d, int node)
     return arena_text(&d->arena, "%s/node-%d", d->dir, node + 1);
 }
 
+static const char *log_file(struct dev *d, int node)
+{
+    return arena_text(&d->arena, "%s.log", data_dir(d, node));
+}
+
 // Other voters, or none, cannot take over the data of a quorum.
 static bool check_node_count(struct dev *d)
 {
     int found = 0;
-    for (int i = 0; i < DEV_NODES_MAX; i++)
-        if (access(data_dir(d, i), F_OK) == 0)
+    bool has_data = false;
+    for (int i = 0; i < DEV_NODES_MAX; i++) {
+        bool stored = access(data_dir(d, i), F_OK) == 0;
+        has_data |= stored;
+        if (stored || access(log_file(d, i), F_OK) == 0) // A test may have removed a node's data.
             found = i + 1;
-    return !found || found == d->nodes_n ||
+    }
+    return !has_data || found == d->nodes_n ||
            dev_error("%s has the data of --nodes %d: pass that, or name another directory", d->dir, found);
 }
 
@@ -57,7 +68,8 @@ static bool make_dir(struct dev *d)
                          d->kept_dir ? "--dir" : "TMPDIR");
     if (d->kept_dir ? mkdir(path, 0777) && errno != EEXIST : !mkdtemp(path))
         return dev_error("cannot create %s: %s", name, strerror(errno));
-    d->dir = path;
+    d->dir = isspace((unsigned char)*path) ? arena_text(&d->arena, "./%s", path)
+                                           : path; // log.dirs would be trimmed
     return check_node_count(d);
 }
 
@@ -122,6 +134,7 @@ static void set_identity(struct dev *d, int node)
     set(n, arena_text(&d->arena, "node.id=%d", node + 1));
     set(n, arena_text(&d->arena, "log.dirs=%s", data_dir(d, node)));
     set(n, listeners);
+    set(n, arena_text(&d->arena, "advertised.%s", listeners));
     if (node == 0 && d->registry.wanted)
         set(n, arena_text(&d->arena, "sluice.registry.listener=" DEV_HOST ":%u", d->registry.number));
     if (node == 0 && d->console.wanted)
@@ -137,14 +150,24 @@ static void set_identity(struct dev *d, int node)
     set(n, arena_text(&d->arena, "controller.quorum.voters=%s", voters));
 }
 
-// The id follows from the directory, so that a node whose data a test has removed joins the same cluster at the next start.
-static void set_cluster_id(struct dev *d, struct dev_node *n)
+// A node whose data a test has removed must join the cluster of the others.
+static const char *find_cluster_id(struct dev *d)
 {
-    char text[SL_UUID_TEXT_LEN + 1];
-    XXH128_hash_t hash = XXH3_128bits(d->dir, strlen(d->dir));
-    struct sl_uuid id = sl_uuid_make(hash.high64 >> 1, hash.low64); // Kafka's ids never begin with a dash.
+    char text[SL_UUID_TEXT_LEN + 1], unused[256];
+    struct sl_uuid id;
+    for (int i = 0; i < d->nodes_n; i++) {
+        struct meta_properties stored;
+        char *file = config_read_text(arena_text(&d->arena, "%s/meta.properties", data_dir(d, i)), unused,
+                                      sizeof(unused));
+        bool found = file && !meta_properties_parse(file, strlen(file), &stored);
+        free(file);
+        if (found)
+            return arena_text(&d->arena, "%s", stored.cluster_id);
+    }
+    SL_ASSERT(getrandom(&id, sizeof(id), 0) == sizeof(id));
+    id.b[0] >>= 1; // Kafka's ids never begin with a dash.
     sl_uuid_to_text(&id, text);
-    set(n, arena_text(&d->arena, "sluice.cluster.id=%s", text));
+    return arena_text(&d->arena, "%s", text);
 }
 
 static void set_replication(struct dev *d, struct dev_node *n)
@@ -157,7 +180,7 @@ static void set_replication(struct dev *d, struct dev_node *n)
     set(n, "min.insync.replicas=2");
 }
 
-static bool compose_settings(struct dev *d, int node)
+static bool compose_settings(struct dev *d, int node, const char *cluster_id)
 {
     struct dev_node *n = &d->nodes[node];
     set_identity(d, node);
@@ -165,7 +188,7 @@ static bool compose_settings(struct dev *d, int node)
     for (size_t i = 0; i < SL_ARRAY_LEN(QUICK_AND_SMALL); i++)
         set(n, QUICK_AND_SMALL[i]);
     if (d->nodes_n > 1) {
-        set_cluster_id(d, n);
+        set(n, arena_text(&d->arena, "sluice.cluster.id=%s", cluster_id));
         set_replication(d, n);
     }
     if (node == 0 && d->console.wanted) // The console gets the rights that every local client has.
@@ -180,15 +203,16 @@ static bool compose_settings(struct dev *d, int node)
             return dev_error("--set %s: a node takes at most %d settings", d->sets[i], DEV_SETTINGS_MAX);
         set(n, d->sets[i]);
     }
-    n->log = arena_text(&d->arena, "%s.log", data_dir(d, node));
+    n->log = log_file(d, node);
     return true;
 }
 
 bool dev_plan(struct dev *d)
 {
     bool ok = make_dir(d) && reserve_ports(d);
+    const char *cluster_id = ok ? find_cluster_id(d) : NULL;
     for (int i = 0; ok && i < d->nodes_n; i++)
-        ok = compose_settings(d, i);
+        ok = compose_settings(d, i, cluster_id);
     return ok;
 }
 

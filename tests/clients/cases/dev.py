@@ -149,6 +149,11 @@ def kept_directory(p):
         p.run(*args, "sh", "-c", "echo kept | sluice produce orders")
         same("kept\n", p.run(*args, "sluice", "consume", "orders", "--to", "end")[0], "what the first run wrote")
         check(f"--nodes {nodes}" in p.run("--nodes", "2", "--dir", kept, "--", "true", status=1)[1], "another number of nodes starts")
+        if nodes > 1:
+            shutil.rmtree(kept / "node-3")
+            script = 'sluice consume orders --to end && kill -STOP "${SLUICE_PIDS%%,*}"'
+            said = p.run("--nodes", nodes, "--dir", kept.name, "--", "sh", "-c", script)[0]
+            same("kept\n", said, "the records after a node's data was removed, and before a node is paused")
         same("mine", (kept / "notes").read_text(), "another file")
 
 
@@ -173,6 +178,16 @@ def interrupted(p):
         proc.stdout.readline()
         proc.terminate()
         same(128 + signal.SIGTERM, proc.wait(120), "exit status")
+    p.check_clean()
+
+
+def interrupted_script(p):
+    """A shell ends its script only if its child dies of the signal."""
+    default = lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)  # noqa: E731
+    with p.start("--", "sh", "-c", "echo running; exec sleep 600", preexec_fn=default) as proc:
+        proc.stdout.readline()
+        proc.send_signal(signal.SIGINT)
+        same(-signal.SIGINT, proc.wait(120), "how it ends")
     p.check_clean()
 
 
@@ -231,7 +246,7 @@ def port_zero(p):
 
 
 TESTS = [port_zero, command, settings, refusals, alone, three_nodes, kept_directory, interrupted, interrupted_start, killed, twenty]
-TESTS += [ordinary_user]
+TESTS += [interrupted_script, ordinary_user]
 
 
 def run(ctx):
