@@ -18,15 +18,19 @@ static const char *dir_at(const struct config *c, size_t i)
     return i < dirs->count ? dirs->items[i] : i == dirs->count ? cfg_str(c, CFG_METADATA_LOG_DIR) : NULL;
 }
 
-bool config_dirs_formatted(const struct config *c)
+static bool is_formatted(const char *dir)
 {
     char path[PATH_MAX];
+    snprintf(path, sizeof(path), "%s/meta.properties", dir);
+    return access(path, F_OK) == 0;
+}
+
+bool config_dirs_formatted(const struct config *c)
+{
     const char *dir;
-    for (size_t i = 0; (dir = dir_at(c, i)); i++) {
-        snprintf(path, sizeof(path), "%s/meta.properties", dir);
-        if (access(path, F_OK) == 0)
+    for (size_t i = 0; (dir = dir_at(c, i)); i++)
+        if (is_formatted(dir))
             return true;
-    }
     return false;
 }
 
@@ -34,7 +38,7 @@ int config_check_quoted_dirs(const struct config *c, char *err, size_t err_len)
 {
     const char *dir;
     for (size_t i = 0; (dir = dir_at(c, i)); i++)
-        if (config_is_quoted(dir) && !config_dirs_formatted(c))
+        if (config_is_quoted(dir) && !is_formatted(dir))
             return config_fail(err, err_len, "%s=%s: remove the quotes, which would be part of the path",
                                i < cfg_list(c, CFG_LOG_DIRS)->count ? "log.dirs" : "metadata.log.dir", dir);
     return 0;

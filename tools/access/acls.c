@@ -129,7 +129,7 @@ static bool is_list_of_principals(struct acl_text principal)
     bool certificate = has_attribute(name, end);
     for (const char *p = name; p < end; p++) {
         const char *next = p + 1;
-        if (certificate && *p == '\\' && next < end) {
+        if (*p == '\\' && next < end) {
             p++;
             continue;
         }

@@ -149,6 +149,8 @@ def quoted_directory(ctx):
     check(done.returncode == 2 and "remove the quotes" in done.stderr, done.stderr)
     with serving(ctx, "unquoted", [*keys, "log.dirs=quoted"]):
         pass
+    done = run_tool(ctx, "sluiced", *keys, 'log.dirs=quoted,"added"', "--print-config")
+    check(done.returncode == 2 and "remove the quotes" in done.stderr, done.stderr)
     (ctx.tmp / "quoted").rename(ctx.tmp / '"quoted"')
     with serving(ctx, "quoted", [*keys, 'log.dirs="quoted"']) as log:
         check("the quotes around its value are part of it" in log() and " formatted " not in log(), log())

@@ -62,7 +62,13 @@ static void delete_declared(struct cli *c, const struct acl *declaration)
     const char *name = name_of(c, declaration);
     struct vet v = {.arena = &c->arena};
     struct acl_fault f;
-    if (!vetting_report(c, &v, vet_user_deletion(&v, c->client, name)) && user_remove(c, name) >= 0 &&
+    int rc = vet_user_deletion(&v, c->client, name);
+    // The nodes may still have a password for the user, from before the same upgrade. The declaration stays for the next run.
+    if (!rc && v.worst == VET_REFUSAL) {
+        cli_warn("%s; then run this again, or `sluice user delete`", v.first->text);
+        return;
+    }
+    if (!vetting_report(c, &v, rc) && user_remove(c, name) >= 0 &&
         !acl_delete(c, declaration, 1, &(struct acl_list){0}, &f))
         (void)acl_report_fault(c, &f);
 }
