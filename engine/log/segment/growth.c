@@ -52,11 +52,10 @@ static bool take_turn(struct growth *g)
     }
     uint64_t others = b->taken - g->bytes;
     bool fits = others + g->wanted <= b->limit || others <= b->limit / ALMOST_ALONE_PART;
-    bool overdue = !b->impatient && now >= b->first_since + GROWTH_PATIENCE_NS;
+    bool overdue = now >= b->first_since + GROWTH_PATIENCE_NS;
     bool takes = list_first(&b->queue) == &g->node && (fits || overdue);
     g->moved_at = b->first_since;
     if (takes) {
-        b->impatient = fits ? b->impatient : g;
         b->taken = others + SL_MAX(g->wanted, g->bytes);
         b->first_since = now;
         leave_queue(g);
@@ -77,8 +76,6 @@ static void give_back(struct growth *g, uint64_t bytes)
     if (b) {
         pthread_mutex_lock(&b->lock);
         b->taken -= g->bytes - bytes;
-        if (b->impatient == g && bytes <= b->limit / ALMOST_ALONE_PART)
-            b->impatient = NULL;
         if (!g->wanted)
             leave_queue(g);
         pthread_mutex_unlock(&b->lock);

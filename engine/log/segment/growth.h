@@ -2,8 +2,8 @@
 //
 // A pool for which the budget has no room waits in a queue, first come, first served. While any waits, the others take no further large
 // batch, and shrink: that needs only write-back and the end of pins, which wait for nothing here. A pool that is not used shrinks too.
-// The first in the queue exceeds the budget if it is almost alone, so any batch fits. One pool at a time also does if nobody has had a
-// turn for GROWTH_PATIENCE_NS, so that a holder on a disk that hangs does not stop the large batches of the others.
+// The first in the queue exceeds the budget if it is almost alone, so any batch fits. It also does if nobody has had a turn
+// for GROWTH_PATIENCE_NS, so that holders on a disk that hangs do not stop the large batches of the others.
 //
 // A budget is for all threads. Its lock is taken only when a pool grows, waits or shrinks. A `struct growth` is for its shard's reactor.
 #ifndef SLUICE_ENGINE_LOG_SEGMENT_GROWTH_H
@@ -21,8 +21,7 @@ struct log_env;
 
 struct growth_budget {
     pthread_mutex_t lock;
-    uint64_t limit, taken;          // bytes
-    const struct growth *impatient; // it has exceeded the limit after waiting, and has not shrunk since
+    uint64_t limit, taken; // bytes
     struct list_node queue;
     uint64_t first_since; // monotonic ns at which the first in the queue became that
     uint32_t waiting;     // the queue's length, which is also read without the lock

@@ -177,7 +177,9 @@ static void beside_hanging_disks(struct broker *b)
     (void)other_grows(b, &others[0], true);
     produce_large(b);
     assert_in_range(other_grows(b, &others[1], true), GROWTH_PATIENCE_NS, GROWTH_PATIENCE_NS + SECOND);
-    assert_int_equal(t_produce(b, 0, 0, &large_one, NULL), KERR_KAFKA_STORAGE_ERROR);
+    uint64_t began = reactor_now(b->r);
+    assert_int_equal(t_produce(b, 0, 0, &large_one, NULL), 0);
+    assert_true(reactor_now(b->r) - began > GROWTH_PATIENCE_NS - SECOND);
     assert_int_equal(t_produce(b, 0, 0, &small_one, NULL), 0);
     others[0].hangs = others[1].hangs = false;
     assert_int_equal(t_produce(b, 0, 0, &large_one, NULL), 0);
@@ -185,11 +187,11 @@ static void beside_hanging_disks(struct broker *b)
     other_ends(b, &others[1]);
 }
 
-static void one_pool_may_exceed_the_budget(struct broker *b)
+static void pools_exceed_the_budget_beside_hanging_ones(struct broker *b)
 {
     with_budget(b, beside_hanging_disks);
 }
-T_SIM(one_pool_may_exceed_the_budget, 302)
+T_SIM(pools_exceed_the_budget_beside_hanging_ones, 302)
 
 // A duplicate has its memory reserved before it is recognized.
 static void after_duplicate(struct broker *b)
@@ -215,7 +217,7 @@ T_SIM(unused_memory_returns, 303)
 int main(void)
 {
     const struct CMUnitTest tests[] = {T_BOTH_ENTRIES(large), T_SIM_ENTRY(pools_take_turns),
-                                       T_SIM_ENTRY(one_pool_may_exceed_the_budget),
+                                       T_SIM_ENTRY(pools_exceed_the_budget_beside_hanging_ones),
                                        T_SIM_ENTRY(unused_memory_returns)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
