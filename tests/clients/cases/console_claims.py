@@ -2,12 +2,12 @@
 screenshots stay in BUILD/screenshots."""
 
 import contextlib
+import importlib
 import io
 import json
+import sys
 import threading
 import time
-
-import fastavro
 
 from cases.console_forms import Forms
 from cases.console_pages import MARKUP
@@ -26,9 +26,13 @@ LIST_REASSIGNMENTS = 46
 GB = 10**9
 
 
+def fastavro():
+    return importlib.import_module("fastavro")
+
+
 def avro(schema_id, schema, value):
     out = io.BytesIO()
-    fastavro.schemaless_writer(out, schema, value)
+    fastavro().schemaless_writer(out, schema, value)
     return framed(schema_id, out.getvalue())
 
 
@@ -303,7 +307,7 @@ class Claims(Forms):
         self.fill("Write a record", "Write", Key="-7", Value=json.dumps(plain | typed))
         self.b.sees("Written to partition 0")
         key, value = self.stored("typed")
-        read = fastavro.schemaless_reader(io.BytesIO(value[5:]), schema)
+        read = fastavro().schemaless_reader(io.BytesIO(value[5:]), schema)
         same(plain, {name: read[name] for name in plain}, "the plain fields")
         wanted = ["b'\\x00\\xff'", "2026-02-28", "2026-02-28 12:00:00.123000+00:00", "-1234.50"]
         same(wanted, [str(read[name]) for name in typed], "the rest")
@@ -443,6 +447,7 @@ def standalone(ctx, browser, registry):
 def run(ctx):
     if ctx.upstream:
         return
+    sys.path += map(str, ctx.deps.glob("venv/lib/python*/site-packages"))  # for fastavro
     with Registry() as registry, Browser(ctx.tmp / "chromium") as browser:
         browser.allow(ctx.tmp)
         standalone(ctx, browser, registry)

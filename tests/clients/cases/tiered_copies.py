@@ -278,7 +278,8 @@ def unlistable_partition(ctx):
         check_deletes(ctx, broker, store)
         Cli(ctx, broker.bootstrap).run("topic", "delete", "t", "-y")
         time.sleep(1)
-        same((own, []), (tiering.objects(store, "t"), [key for key in tiering.lasting(store) if "/deleted/t/" in key]), "objects and tombstone")
+        tombstones = [key for key in tiering.lasting(store) if "/deleted/t/" in key]
+        same((own, []), (tiering.objects(store, "t"), tombstones), "objects and tombstone")
         store.heal()
         wait_gone(store, "t")
 
