@@ -115,6 +115,10 @@ static error_t parse(int key, char *arg, struct argp_state *state)
                        "%s: write -- before a command, and = before the port of --registry or --console",
                        *d->command);
         break;
+    case ARGP_KEY_SUCCESS:
+        if (state->quoted && !d->command) // An empty variable must not leave a CI job serving for ever.
+            argp_error(state, "a command must follow --");
+        break;
     default:
         return ARGP_ERR_UNKNOWN;
     }

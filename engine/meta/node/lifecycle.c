@@ -315,13 +315,20 @@ static const char *refusal(int error)
     }
 }
 
+// A restart waits out its old session at the usual pace. Only after 10 s do the pauses grow, up to a second.
+static int64_t registration_pause_ms(const struct node *n, uint64_t began)
+{
+    int64_t waited_ms = (int64_t)((reactor_now(n->m->r) - began) / NODE_MS);
+    return SL_MIN(SL_MAX(waited_ms / 100, (int64_t)AGAIN_MS), (int64_t)10 * AGAIN_MS);
+}
+
 // A quorum that is away is waited for. Only refusals run out of time.
 static void enter(struct node *n)
 {
-    uint64_t give_up = 0, warn = 0;
+    uint64_t give_up = 0, warn = 0, began = reactor_now(n->m->r);
     SL_ASSERT(!node_admitted(n));
     progress_raise_at_start(n); // only now: the incarnation has what the old value showed
-    for (; goes_on(n); node_pause(n, AGAIN_MS)) {
+    for (; goes_on(n); node_pause(n, registration_pause_ms(n, began))) {
         int rc = send_registration(n, ASK_MS);
         n->broker = rc ? BROKER_UNREGISTERED : BROKER_REGISTERED;
         if (!rc || node_leaving(n))

@@ -109,6 +109,10 @@ def refusals(p):
             check(words in " ".join(err.split()) and not out, f"{args}: {out}{err}")
 
 
+def no_command(p):
+    check("a command must follow" in p.run("--", status=2)[1], "the reason is not named")
+
+
 def alone(p):
     port = free_port()
     with p.serving("--port", port, "--registry", "--console") as (proc, said):
@@ -246,7 +250,7 @@ def port_zero(p):
 
 
 TESTS = [port_zero, command, settings, refusals, alone, three_nodes, kept_directory, interrupted, interrupted_start, killed, twenty]
-TESTS += [interrupted_script, ordinary_user]
+TESTS += [no_command, interrupted_script, ordinary_user]
 
 
 def run(ctx):
