@@ -15,7 +15,7 @@ static int acknowledge(struct state *state, const char *topic, struct arena *a, 
     if (!t || !mirror_state_get(state, mirror_key(a, "pin", &t->topic_id, NULL)))
         return client_fail(state->client, -ENOENT, "the target has no copy of topic %s", topic);
     for (int32_t i = 0; i < t->partitions_n; i++) {
-        const char *partition = mirror_text(a, "%d", i);
+        const char *partition = arena_text(a, "%d", i);
         struct mirror_missed missed;
         if (!mirror_missed_read(a, mirror_state_get(state, mirror_key(a, "missed", &t->topic_id, partition)),
                                 &missed))

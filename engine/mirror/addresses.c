@@ -51,7 +51,7 @@ int mirror_check_addresses(struct session *s, const struct catalog *all)
 
 const char *mirror_name_taken(const struct session *s, struct arena *a)
 {
-    return mirror_text(
+    return arena_text(
         a,
         "the target (%s) has a topic of this name that is not a copy by mirror %s, and stays as it "
         "is: check that source and target are not swapped, or add it to topics.exclude",

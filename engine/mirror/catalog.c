@@ -145,7 +145,7 @@ const char *mirror_pin_broken(const struct mirror_pin *pin, const struct kp_meta
     if (SL_CANARY(MIRROR_NO_PIN))
         return NULL;
     if (*pin->cluster && source->cluster_id.n > 0 && !kp_str_eq(source->cluster_id, kp_str_of(pin->cluster)))
-        return mirror_text(
+        return arena_text(
             a,
             "the source is now cluster %.*s, but the copy is of cluster %s: correct bootstrap.servers, "
             "or discard the copy with `sluice mirror restart`",
@@ -155,7 +155,7 @@ const char *mirror_pin_broken(const struct mirror_pin *pin, const struct kp_meta
         return NULL;
     sl_uuid_to_text(&pin->topic, was);
     sl_uuid_to_text(&topic->topic_id, is);
-    return mirror_text(
+    return arena_text(
         a,
         "the source's topic was deleted and created again (its id was %s, and is %s): keep the copy "
         "with `sluice mirror promote --force`, or discard it with `sluice mirror restart`",

@@ -35,7 +35,7 @@ static enum compared_state state_of(struct comparison *c, struct compared_topic 
 static void recall_topic(struct comparison *c, struct compared_topic *t)
 {
     const struct state_entry *e =
-        mirror_state_find(&c->s->state, mirror_text(c->a, "progress/%s/%s", c->s->cfg.name, t->name));
+        mirror_state_find(&c->s->state, arena_text(c->a, "progress/%s/%s", c->s->cfg.name, t->name));
     struct mirror_progress progress;
     struct mirror_pin pin;
     if (t->both->source && mirror_pin_of(c->s, t->id, c->a, &pin))
@@ -54,7 +54,7 @@ static bool is_targets_own(const struct comparison *c, const struct compared_top
     if (t->state != TOPIC_TAKEN || t->both->source)
         return false;
     const char *saved =
-        mirror_state_get(&c->s->state, mirror_text(c->a, "progress/%s/%s", c->s->cfg.name, t->name));
+        mirror_state_get(&c->s->state, arena_text(c->a, "progress/%s/%s", c->s->cfg.name, t->name));
     return c->live || !mirror_progress_read(c->a, saved, &p) || p.topic.problem != MIRROR_NAME_TAKEN;
 }
 
@@ -103,7 +103,7 @@ static struct compared_part recall_part(struct compared_topic *t, int32_t index)
 
 static void recall(struct comparison *c)
 {
-    const char *report = mirror_state_get(&c->s->state, mirror_text(c->a, "mirror/%s", c->s->cfg.name));
+    const char *report = mirror_state_get(&c->s->state, arena_text(c->a, "mirror/%s", c->s->cfg.name));
     if (!mirror_report_read(c->a, report, reactor_wall_ms(c->s->r), &c->copier))
         c->copier = (struct mirror_status){0};
     c->topics = must_array(c->a, c->all.topics_n, sizeof(*c->topics));
@@ -146,7 +146,7 @@ static int take_offset(struct comparison *c, struct compared_part *p, enum compa
     if (!got->error)
         return 0;
     int rc = mirror_refused(source ? c->s->source : c->s->target, "reading the offsets of partition",
-                            mirror_text(c->a, "%s-%d", got->topic, got->partition), got->error, KP_STR_NULL);
+                            arena_text(c->a, "%s-%d", got->topic, got->partition), got->error, KP_STR_NULL);
     rc = source ? mirror_of_source(c->s, rc) : mirror_of_target(c->s, rc);
     MIRROR_ADD_FINDING(c, mirror_kind_of_error(rc), p->topic, "%s", c->s->error);
     return !source && p->topic->state == TOPIC_COPYING ? rc : 0;

@@ -53,7 +53,7 @@ static void find_mentions(struct gathering *g)
             const char *group = rest + SL_UUID_TEXT_LEN + 1;
             // A group that has moved reads the copy, also if it was excluded since.
             if (mirror_selects_group(&c->s->cfg, group) || strcmp(KINDS[i], "moved/") == 0)
-                g->mentions[g->mentions_n++] = (struct mention){mirror_text(c->a, "%s", group), id->topic};
+                g->mentions[g->mentions_n++] = (struct mention){arena_text(c->a, "%s", group), id->topic};
         }
     }
     sl_sort(g->mentions, g->mentions_n, sizeof(*g->mentions), sl_compare_text);

@@ -104,7 +104,7 @@ int mirror_compare_groups(struct comparison *c, bool ask_target);
 
 // ---- findings.c ------------------------------------------------------------------------------------------------------
 // `t` may be NULL.
-#define MIRROR_ADD_FINDING(c, kind, t, ...) mirror_add_finding(c, kind, t, mirror_text((c)->a, __VA_ARGS__))
+#define MIRROR_ADD_FINDING(c, kind, t, ...) mirror_add_finding(c, kind, t, arena_text((c)->a, __VA_ARGS__))
 void mirror_add_finding(struct comparison *c, enum mirror_finding_kind kind, const struct compared_topic *t,
                         const char *text);
 // Whether a request that failed so may succeed when it is repeated.

@@ -80,7 +80,7 @@ static int save_groups(struct mirror *m, struct arena *a)
     int rc = what.topics_n
                  ? mirror_of_source(&m->s, mirror_groups_of(m->s.source, &m->s.cfg, false, &groups, a))
                  : 0;
-    const char *incomplete = rc ? mirror_text(a, "%s", m->s.error) : NULL;
+    const char *incomplete = rc ? arena_text(a, "%s", m->s.error) : NULL;
     // A group that is no longer listed is deleted, or its coordinator is down. Only that coordinator knows which.
     if (!rc)
         mirror_groups_saved(&m->s, &what, &groups, a);

@@ -18,14 +18,14 @@ static bool is_news(struct cutover *c, const char *text)
     if (e)
         return false;
     e = must_array(&c->lasting, 1, sizeof(*e));
-    text = mirror_text(&c->lasting, "%s", text);
+    text = arena_text(&c->lasting, "%s", text);
     HASH_ADD_KEYPTR(hh, c->said, text, strlen(text), e);
     return true;
 }
 
 void mirror_cutover_done(struct cutover *c, const char *kind, const char *name, const char *what)
 {
-    if (c->how->done && is_news(c, mirror_text(&c->arena, "%s %s %s", what, kind, name)))
+    if (c->how->done && is_news(c, arena_text(&c->arena, "%s %s %s", what, kind, name)))
         c->how->done(c->how->arg, kind, name, what);
 }
 
@@ -76,7 +76,7 @@ int mirror_cutover_confirmed(struct cutover *c)
 static const char *age_of(struct cutover *c, int64_t ms)
 {
     int64_t age_ms = SL_MAX(reactor_wall_ms(c->s.r) - ms, INT64_C(0));
-    return ms ? mirror_text(&c->arena, "%.1f s ago", (double)age_ms / 1000) : "at an unknown time";
+    return ms ? arena_text(&c->arena, "%.1f s ago", (double)age_ms / 1000) : "at an unknown time";
 }
 
 static void tell_unverified(struct cutover *c)
@@ -146,7 +146,7 @@ int mirror_cutover_compare(struct cutover *c)
 
 static void add_advice(struct cutover *c, int rc, bool last)
 {
-    const char *error = mirror_text(&c->arena, "%s", c->s.error);
+    const char *error = arena_text(&c->arena, "%s", c->s.error);
     if (rc == -EBUSY && c->unconfirmed && (last || !c->now.copier.running))
         MIRROR_FAIL(&c->s, rc,
                     "%s; no copier has reported meanwhile, and `sluice mirror run` must be running", error);

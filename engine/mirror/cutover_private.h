@@ -39,7 +39,7 @@ int mirror_cutover_confirmed(struct cutover *c);
 // Prints the findings that the command goes on with, and with `force` how old its knowledge is.
 void mirror_cutover_tell(struct cutover *c);
 void mirror_cutover_done(struct cutover *c, const char *kind, const char *name, const char *what);
-#define MIRROR_WARN(c, ...) mirror_cutover_warn(c, mirror_text(&(c)->arena, __VA_ARGS__))
+#define MIRROR_WARN(c, ...) mirror_cutover_warn(c, arena_text(&(c)->arena, __VA_ARGS__))
 void mirror_cutover_warn(struct cutover *c, const char *text);
 
 // ---- move.c ----------------------------------------------------------------------------------------------------------

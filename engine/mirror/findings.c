@@ -87,7 +87,7 @@ static const char *why_stopped(struct comparison *c, const struct compared_topic
     if (c->live && !t->both->source)
         return "the source has no such topic any more: use --force for it";
     for (int32_t i = 0; i < t->parts_n && !t->replaced; i++) {
-        const char *key = mirror_key(c->a, "stop", t->id, mirror_text(c->a, "%d", i));
+        const char *key = mirror_key(c->a, "stop", t->id, arena_text(c->a, "%d", i));
         if (mirror_halt_read(c->a, mirror_state_get(&c->s->state, key), &halt))
             return halt.message;
     }
@@ -150,7 +150,7 @@ static void judge_topic_patterns(struct comparison *c)
 {
     const char *list = c->only_topics ? c->only_topics : c->s->cfg.topics, *begin, *end;
     while (!c->only_group && mirror_list_next(&list, &begin, &end)) {
-        const char *pattern = mirror_text(c->a, "%.*s", (int)(end - begin), begin);
+        const char *pattern = arena_text(c->a, "%.*s", (int)(end - begin), begin);
         bool any = false,
              named = !strchr(pattern, '*') && !mirror_list_has(c->s->cfg.topics_exclude, pattern);
         for (uint32_t i = 0; i < c->topics_n && !any; i++)
@@ -201,7 +201,7 @@ static int64_t metadata_limit(struct comparison *c)
         c->s->target, (struct config_query){to, RESOURCE_BROKER, .keys = CONFIG_KEYS(METADATA_KEY)}, &list,
         c->a);
     const config_entry *v = mirror_find_setting(&list, METADATA_KEY);
-    return v ? strtoll(mirror_text(c->a, "%.*s", v->value.n, v->value.p), NULL, 10) : METADATA_DEFAULT;
+    return v ? strtoll(arena_text(c->a, "%.*s", v->value.n, v->value.p), NULL, 10) : METADATA_DEFAULT;
 }
 
 // *limit: -1 until it is needed.
@@ -242,7 +242,7 @@ static void judge_group_patterns(struct comparison *c)
 {
     const char *list = c->s->cfg.groups, *begin, *end;
     while (mirror_list_next(&list, &begin, &end)) {
-        const char *pattern = mirror_text(c->a, "%.*s", (int)(end - begin), begin);
+        const char *pattern = arena_text(c->a, "%.*s", (int)(end - begin), begin);
         bool any = strcmp(pattern, "*") == 0, expression = strpbrk(pattern, "|[(\\^+?") || end[-1] == '$';
         for (uint32_t i = 0; i < c->groups_n && !any; i++)
             any = c->groups[i].has_offsets && mirror_list_has(pattern, c->groups[i].name);

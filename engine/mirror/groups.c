@@ -36,7 +36,7 @@ void mirror_groups_add(struct mirror_groups *groups, struct mirror_group g, stru
             memcpy(groups->v, old, groups->n * sizeof(g));
     }
     memmove(&groups->v[lo + 1], &groups->v[lo], (groups->n++ - lo) * sizeof(g));
-    g.name = mirror_text(a, "%s", g.name);
+    g.name = arena_text(a, "%s", g.name);
     groups->v[lo] = g;
 }
 
@@ -107,7 +107,7 @@ static void require_coordinators(struct listing *l, const struct kp_metadata_res
         while (b < m->brokers_n && m->brokers[b].node_id != l->coordinators->partitions[i].leader_id)
             b++;
         if (b == m->brokers_n)
-            l->failure = mirror_text(l->arena, "listing groups: %s-%d has no leader", OFFSETS_TOPIC, i);
+            l->failure = arena_text(l->arena, "listing groups: %s-%d has no leader", OFFSETS_TOPIC, i);
     }
 }
 
@@ -135,7 +135,7 @@ static void list_at(void *item)
     if (!rc)
         rc = confirm_coordinator(l, to);
     if (rc)
-        l->failure = mirror_text(l->arena, "%s", client_error(l->client));
+        l->failure = arena_text(l->arena, "%s", client_error(l->client));
 }
 
 // Kafka does not list a group that the user may not describe, and some services do not list idle ones.
@@ -241,8 +241,8 @@ static const char *take_group(struct round *r, const struct mirror_group_offsets
         if (!topic)
             continue;
         if (t->error)
-            return mirror_text(r->arena, "reading the offsets of group %s: %s: %s", g->name,
-                               kerr_name(t->error), kerr_text(t->error));
+            return arena_text(r->arena, "reading the offsets of group %s: %s: %s", g->name,
+                              kerr_name(t->error), kerr_text(t->error));
         MUST_ROOM(r->found, r->found_n, r->found_cap);
         r->found[r->found_n++] = (struct found){mirror_key(r->arena, "offsets", &topic->id, g->name),
                                                 mirror_offsets_write(r->arena, t->v, t->n), topic};
@@ -289,7 +289,7 @@ static struct state_changes compare(const struct round *r)
             mirror_state_set(state, &changes, r->found[i].key, r->found[i].value);
     for (const struct state_entry *e = NULL; (e = mirror_state_next(state, e, "offsets/"));)
         if (is_gone(r, e->key))
-            mirror_state_set(state, &changes, mirror_text(r->arena, "%s", e->key), NULL);
+            mirror_state_set(state, &changes, arena_text(r->arena, "%s", e->key), NULL);
     return changes;
 }
 

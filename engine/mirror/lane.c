@@ -225,8 +225,8 @@ static void fetch(struct lane *l)
     uint64_t took_ns = reactor_now(m->s.r) - began_ns;
     idle_limit_end(&limit);
     if (rc || resp.error_code) {
-        fail_all(l, mirror_text(&l->arena, "fetching from broker %d: %s", l->broker,
-                                rc ? link_strerror(rc) : kerr_name(resp.error_code)));
+        fail_all(l, arena_text(&l->arena, "fetching from broker %d: %s", l->broker,
+                               rc ? link_strerror(rc) : kerr_name(resp.error_code)));
     } else {
         take_response(l, &r, &resp);
         l->width = r.bytes > bytes / 2 ? 2 * r.used : 0;
@@ -250,7 +250,7 @@ static void measure_round_trip(struct lane *l)
     ask_free(&ask);
     l->size = (struct fetch_size){reactor_now(l->m->s.r) - began_ns, MIRROR_FETCH_FIRST};
     if (rc)
-        fail_all(l, mirror_text(&l->arena, "connecting to broker %d: %s", l->broker, link_strerror(rc)));
+        fail_all(l, arena_text(&l->arena, "connecting to broker %d: %s", l->broker, link_strerror(rc)));
 }
 
 static void connect_lane(struct lane *l)

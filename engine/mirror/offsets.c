@@ -260,9 +260,9 @@ static void take_result(const struct job *j, group *g, const struct client_call 
     g->error = (int16_t)(call->rc ? 0 : j->op->take(j, call->resp, g));
     g->rc = g->error ? mirror_refused(j->client, j->doing, g->name, g->error, KP_STR_NULL) : call->rc;
     if (g->error)
-        g->message = mirror_text(j->arena, "%s", client_error(j->client));
+        g->message = arena_text(j->arena, "%s", client_error(j->client));
     else
-        g->message = g->rc ? mirror_text(j->arena, "%s %s: %s", j->doing, g->name, failure) : NULL;
+        g->message = g->rc ? arena_text(j->arena, "%s %s: %s", j->doing, g->name, failure) : NULL;
 }
 
 static void exchange(struct job *j, struct client *c, struct client_to to)
@@ -280,7 +280,7 @@ static void exchange(struct job *j, struct client *c, struct client_to to)
                                           .resp = must_array(j->arena, 1, j->op->response_size)};
     if (rc >= 0)
         rc = client_ask_all(c, to, j->op->api, j->version, calls, n, j->arena);
-    const char *failure = rc ? mirror_text(j->arena, "%s", client_error(c)) : "";
+    const char *failure = rc ? arena_text(j->arena, "%s", client_error(c)) : "";
     for (uint32_t i = 0; i < j->n; i++)
         take_result(j, j->groups[i], &calls[i / each], failure);
 }

@@ -26,7 +26,7 @@ struct planning {
 static void note(struct planning *p, bool fatal, const char *text)
 {
     *p->last = must_array(p->a, 1, sizeof(**p->last));
-    **p->last = (struct mirror_plan_note){.fatal = fatal, .text = mirror_text(p->a, "%s", text)};
+    **p->last = (struct mirror_plan_note){.fatal = fatal, .text = arena_text(p->a, "%s", text)};
     p->last = &(*p->last)->next;
 }
 
@@ -38,9 +38,9 @@ static void check_rights(struct planning *p, const char *cluster, const char *ki
     for (int op = ACL_READ; has != RIGHTS_UNKNOWN && op < ACL_OPERATIONS; op++)
         if (needs & ~(uint32_t)has & 1u << op)
             missing =
-                mirror_text(p->a, "%s%s%s", missing, *missing ? ", " : "", acl_word(ACL_KIND_OPERATION, op));
+                arena_text(p->a, "%s%s%s", missing, *missing ? ", " : "", acl_word(ACL_KIND_OPERATION, op));
     if (*missing)
-        note(p, true, mirror_text(p->a, "%s: missing rights on %s %s: %s", cluster, kind, name, missing));
+        note(p, true, arena_text(p->a, "%s: missing rights on %s %s: %s", cluster, kind, name, missing));
 }
 
 static int check_topic_rights(struct planning *p)
@@ -54,14 +54,14 @@ static int check_topic_rights(struct planning *p)
     for (int32_t i = 0; !rc && i < m.topics_n; i++)
         if (!m.topics[i].error_code)
             check_rights(p, "source", "topic",
-                         mirror_text(p->a, "%.*s", m.topics[i].name.n, m.topics[i].name.p),
+                         arena_text(p->a, "%.*s", m.topics[i].name.n, m.topics[i].name.p),
                          m.topics[i].topic_authorized_operations, 1u << ACL_READ);
     names.v[names.n++] = MIRROR_STATE_TOPIC;
     if (!rc)
         rc = mirror_of_target(&p->s, mirror_metadata(p->s.target, (struct client_to){0}, &names, &m, p->a));
     for (int32_t i = 0; !rc && i < m.topics_n; i++) {
         const mirror_topic_metadata *t = &m.topics[i];
-        const char *name = mirror_text(p->a, "%.*s", t->name.n, t->name.p);
+        const char *name = arena_text(p->a, "%.*s", t->name.n, t->name.p);
         bool missing = !mirror_find_topic(&p->now.all.target, name);
         uint32_t needs = strcmp(name, MIRROR_STATE_TOPIC) == 0 ? STATE_RIGHTS : TARGET_RIGHTS;
         // A client that may not describe a topic has none of these rights.
@@ -91,7 +91,7 @@ static void plan_groups(struct planning *p)
     (void)mirror_groups_describe(p->s.target, v, n, p->a); // each has its own result
     for (uint32_t i = 0; i < n; i++) {
         if (v[i].rc)
-            note(p, true, mirror_text(p->a, "target: %s", v[i].message));
+            note(p, true, arena_text(p->a, "target: %s", v[i].message));
         else
             check_rights(p, "target", "group", v[i].name, v[i].rights, 1u << ACL_READ);
     }
@@ -151,19 +151,19 @@ static void plan_topic(struct planning *p, const struct compared_topic *compared
     p->replicas[at] = (int16_t)SL_MAX((int)t.replicas, 1);
     for (uint32_t i = 0; i < t.settings_n; i++)
         out->settings =
-            mirror_text(p->a, "%s%s%s=%s", out->settings, i ? " " : "", settings[i].key, settings[i].value);
+            arena_text(p->a, "%s%s%s=%s", out->settings, i ? " " : "", settings[i].key, settings[i].value);
     if (mirror_settings_denied(c))
         note(p, false,
-             mirror_text(
-                 p->a, "source: without DESCRIBE_CONFIGS on topic %s, its copy deletes and compacts nothing",
-                 c->name));
+             arena_text(p->a,
+                        "source: without DESCRIBE_CONFIGS on topic %s, its copy deletes and compacts nothing",
+                        c->name));
 }
 
 // ---- disks -----------------------------------------------------------------------------------------------------------
 static void take_dir(struct planning *p, bool source, const log_dir *d)
 {
     for (int32_t i = 0; i < d->topics_n; i++) {
-        const char *name = mirror_text(p->a, "%.*s", d->topics[i].name.n, d->topics[i].name.p);
+        const char *name = arena_text(p->a, "%.*s", d->topics[i].name.n, d->topics[i].name.p);
         const struct mirror_plan_topic *t =
             bsearch(&name, p->plan->topics, p->plan->topics_n, sizeof(*t), sl_compare_text);
         for (int32_t k = 0; t && k < d->topics[i].partitions_n; k++) {
@@ -264,7 +264,7 @@ static int make(struct planning *p)
             kp_str_eq(mirror_find_setting(&c->source_settings, "remote.storage.enable")->value,
                       KP_STR_LIT("true")))
             note(p, false,
-                 mirror_text(
+                 arena_text(
                      p->a,
                      "source: topic %s is tiered; its remote records are copied, but not counted in its size",
                      c->name));

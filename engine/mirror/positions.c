@@ -65,7 +65,7 @@ static void take_topic(struct mirror *m, struct topic *t, const struct kp_metada
                      "--force`, or delete it");
     else
         mirror_trouble_set(&t->of_source, source->error_code ? MIRROR_FAILING : MIRROR_OK,
-                           mirror_text(a, "source: %s", kerr_name(source->error_code)));
+                           arena_text(a, "source: %s", kerr_name(source->error_code)));
     if (source && !broken && !source->error_code)
         t->id[SIDE_SOURCE] = source->topic_id;
     if (target && !sl_uuid_eq(&target->topic_id, &t->id[SIDE_TARGET]))
@@ -88,7 +88,7 @@ static int refresh(struct mirror *m, struct arena *a)
         names.n += t->active;
     }
     int rc = ask_leaders(m, SIDE_TARGET, &names, a, &metadata[SIDE_TARGET]);
-    const char *failure = rc ? mirror_text(a, "%s", m->s.error) : NULL;
+    const char *failure = rc ? arena_text(a, "%s", m->s.error) : NULL;
     rc = ask_leaders(m, SIDE_SOURCE, &names, a, &metadata[SIDE_SOURCE]);
     if (rc || failure)
         return rc ? rc : MIRROR_FAIL(&m->s, -EAGAIN, "%s", failure);

@@ -265,14 +265,14 @@ static const char *choose_min_insync(struct cutover *c, const struct compared_to
                     "topic %s acknowledges records with %d of the source's %d copies: once it has enough "
                     "replicas in sync, run `sluice topic alter %s " CLIENT_MIN_INSYNC "=%d` on the target",
                     t->name, n, theirs, t->name, theirs);
-    return n > ours ? mirror_text(&c->arena, "%d", n) : NULL;
+    return n > ours ? arena_text(&c->arena, "%d", n) : NULL;
 }
 
 // One request makes both changes, so that no producer's record is acknowledged with fewer copies in between.
 static int open_topic(struct cutover *c, const struct compared_topic *t)
 {
     const struct client_setting v[] = {
-        {MIRROR_TOPIC_KEY, mirror_text(&c->arena, MIRROR_PROMOTE "%s", c->s.cfg.name)},
+        {MIRROR_TOPIC_KEY, arena_text(&c->arena, MIRROR_PROMOTE "%s", c->s.cfg.name)},
         {CLIENT_MIN_INSYNC, choose_min_insync(c, t)}};
     int rc = mirror_alter_topic(c->s.target, t->name, v, v[1].value ? 2 : 1);
     if (rc == -EPROTO && v[1].value) {
@@ -314,7 +314,7 @@ static int settle_cuts(struct cutover *c)
         if (!needs_cut(p->topic) || p->topic->replaced || p->source_stable <= p->copied_end || p->leader < 0)
             continue;
         if (is_copying(p) && !SL_CANARY(MIRROR_NO_RECHECK))
-            c->written = mirror_text(&c->lasting, "%s", p->topic->name);
+            c->written = arena_text(&c->lasting, "%s", p->topic->name);
         int64_t end = wait_for_leader(c, p);
         // This waits until the copies are committed. It conflicts if producers have begun.
         rc = end < 0 ? MIRROR_FAIL(&c->s, -EAGAIN,

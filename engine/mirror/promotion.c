@@ -5,10 +5,10 @@
 static bool last_copy(const struct session *s, const char *topic, struct arena *a, struct sl_uuid *id)
 {
     struct mirror_progress progress;
-    if (mirror_copy_read(a, mirror_state_get(&s->state, mirror_text(a, "copy/%s", topic)), id))
+    if (mirror_copy_read(a, mirror_state_get(&s->state, arena_text(a, "copy/%s", topic)), id))
         return true;
     bool reported = mirror_progress_read(
-        a, mirror_state_get(&s->state, mirror_text(a, "progress/%s/%s", s->cfg.name, topic)), &progress);
+        a, mirror_state_get(&s->state, arena_text(a, "progress/%s/%s", s->cfg.name, topic)), &progress);
     *id = progress.id;
     return reported;
 }
@@ -39,7 +39,7 @@ const char *mirror_span_key(struct arena *a, const struct sl_uuid *id, int32_t p
                             enum mirror_direction d, uint32_t index)
 {
     return mirror_key(a, d == MIRROR_FETCHED ? "fetched" : "returned", id,
-                      mirror_text(a, "%d/%u", partition, index));
+                      arena_text(a, "%d/%u", partition, index));
 }
 
 bool mirror_spans_load(const struct session *s, const struct mirror_promotion *p, int32_t partition,

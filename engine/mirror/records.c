@@ -2,7 +2,6 @@
 #include "engine/mirror/records.h"
 
 #include <inttypes.h>
-#include <stdarg.h>
 #include <stdio.h>
 
 #include "engine/base/base64.h"
@@ -37,24 +36,11 @@ const char *mirror_problem_name(enum mirror_problem p)
 }
 
 // ---- writing ---------------------------------------------------------------------------------------------------------
-const char *mirror_text(struct arena *a, const char *fmt, ...)
-{
-    va_list ap, again;
-    va_start(ap, fmt);
-    va_copy(again, ap);
-    size_t cap = (size_t)vsnprintf(NULL, 0, fmt, ap) + 1;
-    char *text = must_have(arena_alloc(a, cap));
-    (void)vsnprintf(text, cap, fmt, again);
-    va_end(again);
-    va_end(ap);
-    return text;
-}
-
 const char *mirror_key(struct arena *a, const char *kind, const struct sl_uuid *id, const char *rest)
 {
     char text[SL_UUID_TEXT_LEN + 1];
     sl_uuid_to_text(id, text);
-    return mirror_text(a, "%s/%s%s%s", kind, text, rest ? "/" : "", rest ? rest : "");
+    return arena_text(a, "%s/%s%s%s", kind, text, rest ? "/" : "", rest ? rest : "");
 }
 
 static struct sbuf begin(void)

@@ -28,6 +28,7 @@
 #ifndef SLUICE_ENGINE_MIRROR_RECORDS_H
 #define SLUICE_ENGINE_MIRROR_RECORDS_H
 
+#include "engine/base/arena_text.h"
 #include "engine/mirror/status.h"
 
 // Offsets above this are refused, so that the sum of two does not overflow.
@@ -35,7 +36,6 @@
 // What a copier saves regularly is out of date when it is this much overdue.
 enum { MIRROR_SILENCE_MS = 30000 };
 
-__attribute__((format(printf, 2, 3))) const char *mirror_text(struct arena *a, const char *fmt, ...);
 // "KIND/ID", or with `rest` "KIND/ID/REST".
 const char *mirror_key(struct arena *a, const char *kind, const struct sl_uuid *id, const char *rest);
 

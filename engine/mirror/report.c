@@ -77,7 +77,7 @@ static void worsen(struct mirror_topic_status *out, enum mirror_problem problem,
     if (problem <= out->problem)
         return;
     out->problem = problem;
-    out->message = mirror_text(a, "%s", message);
+    out->message = arena_text(a, "%s", message);
 }
 
 static struct mirror_partition_status status_of_part(struct mirror *m, const struct part *p,
@@ -116,7 +116,7 @@ static struct mirror_partition_status status_of_part(struct mirror *m, const str
 
 static struct mirror_topic_status status_of_topic(struct mirror *m, const struct topic *t, struct arena *a)
 {
-    struct mirror_topic_status s = {.name = mirror_text(a, "%s", t->name),
+    struct mirror_topic_status s = {.name = arena_text(a, "%s", t->name),
                                     .promoted = t->promoted,
                                     .late = t->late,
                                     .message = "",
@@ -132,18 +132,18 @@ static struct mirror_topic_status status_of_topic(struct mirror *m, const struct
         missed -= SL_MIN(t->parts[i]->acknowledged, t->parts[i]->missed);
     if (missed > 0)
         worsen(&s, MIRROR_MISSED,
-               mirror_text(a,
-                           "%" PRId64 " offsets were gone at the source before they were copied, usually by "
-                           "its retention: accept the gap with `sluice mirror acknowledge`",
-                           missed),
+               arena_text(a,
+                          "%" PRId64 " offsets were gone at the source before they were copied, usually by "
+                          "its retention: accept the gap with `sluice mirror acknowledge`",
+                          missed),
                a);
     if (s.late)
         worsen(&s, MIRROR_LATE_WRITES,
-               mirror_text(a,
-                           "the source has %" PRId64
-                           " offsets beyond the promotion, which are not copied: move its "
-                           "producers, and run `sluice mirror fetch-late`",
-                           s.late),
+               arena_text(a,
+                          "the source has %" PRId64
+                          " offsets beyond the promotion, which are not copied: move its "
+                          "producers, and run `sluice mirror fetch-late`",
+                          s.late),
                a);
     return s;
 }
@@ -169,7 +169,7 @@ void mirror_snapshot(struct mirror *m, struct arena *a, struct mirror_status *ou
                                   .topics = must_array(a, HASH_COUNT(m->topics), sizeof(*out->topics))};
     for (size_t i = 0; i < SL_ARRAY_LEN(troubles); i++)
         if (troubles[i]->problem)
-            out->error = mirror_text(a, "%s", troubles[i]->message);
+            out->error = arena_text(a, "%s", troubles[i]->message);
     for (const struct topic *t = m->topics; t; t = t->hh.next)
         if (t->listed)
             out->topics[out->topics_n++] = status_of_topic(m, t, a);
@@ -184,7 +184,7 @@ const char *mirror_refusal(const struct mirror *m)
 // ---- stopped partitions ----------------------------------------------------------------------------------------------
 static const char *halt_key(const struct part *p, struct arena *a)
 {
-    return mirror_key(a, "stop", &p->topic->id[SIDE_TARGET], mirror_text(a, "%d", p->index));
+    return mirror_key(a, "stop", &p->topic->id[SIDE_TARGET], arena_text(a, "%d", p->index));
 }
 
 void mirror_report_adopt(struct mirror *m, struct part *p, struct arena *a)
@@ -218,7 +218,7 @@ static void exchange_halt(struct mirror *m, struct part *p, struct state_changes
 static void exchange_missed(struct mirror *m, struct part *p, struct state_changes *changes)
 {
     struct arena *a = changes->arena;
-    const char *key = mirror_key(a, "missed", &p->topic->id[SIDE_TARGET], mirror_text(a, "%d", p->index));
+    const char *key = mirror_key(a, "missed", &p->topic->id[SIDE_TARGET], arena_text(a, "%d", p->index));
     struct mirror_missed saved;
     if (mirror_missed_read(a, mirror_state_get(&m->s.state, key), &saved) &&
         !SL_CANARY(MIRROR_MISSED_REPLACED)) {
@@ -228,7 +228,7 @@ static void exchange_missed(struct mirror *m, struct part *p, struct state_chang
     if (p->missed)
         mirror_state_set(&m->s.state, changes, key,
                          mirror_missed_write(a, &(struct mirror_missed){p->missed, p->skipped_to}));
-    key = mirror_key(a, "acknowledged", &p->topic->id[SIDE_TARGET], mirror_text(a, "%d", p->index));
+    key = mirror_key(a, "acknowledged", &p->topic->id[SIDE_TARGET], arena_text(a, "%d", p->index));
     p->acknowledged = mirror_missed_read(a, mirror_state_get(&m->s.state, key), &saved) ? saved.count : 0;
 }
 
@@ -247,7 +247,7 @@ static void report_topic(struct mirror *m, const struct mirror_topic_status *sta
     struct arena *a = changes->arena;
     struct topic *t = topic_of(m, status);
     struct mirror_progress progress = {t->id[SIDE_TARGET], reactor_wall_ms(m->s.r), *status};
-    mirror_state_set(&m->s.state, changes, mirror_text(a, "progress/%s/%s", m->s.cfg.name, t->name),
+    mirror_state_set(&m->s.state, changes, arena_text(a, "progress/%s/%s", m->s.cfg.name, t->name),
                      mirror_progress_write(a, &progress));
     if (status->problem && status->problem != t->logged)
         sl_log(SL_WARN, "mirror", "problem topic=%s problem=%s message=%s", t->name,
@@ -303,7 +303,7 @@ static int report(struct mirror *m, struct arena *a)
     mirror_snapshot(m, a, &status);
     for (uint32_t i = 0; i < status.topics_n; i++)
         report_topic(m, &status.topics[i], &changes);
-    mirror_state_set(&m->s.state, &changes, mirror_text(a, "mirror/%s", status.name),
+    mirror_state_set(&m->s.state, &changes, arena_text(a, "mirror/%s", status.name),
                      mirror_report_write(a, &status, m->s.cfg.report_ms));
     rc = mirror_of_target(&m->s, mirror_state_write(&m->s.state, &changes));
     for (uint32_t i = 0; i < status.topics_n && !rc; i++)

@@ -29,8 +29,8 @@ static int describe(struct client *target, const char *name, struct arena *a, st
         .name = name, .partitions = 1, .replicas = (int16_t)t->partitions->replica_nodes_n, .settings = own};
     for (const config_entry *v = now.configs; v < now.configs + now.configs_n; v++)
         if (mirror_setting_is_own(v) && v->value.n >= 0)
-            own[out->settings_n++] = (struct client_setting){mirror_text(a, "%.*s", v->name.n, v->name.p),
-                                                             mirror_text(a, "%.*s", v->value.n, v->value.p)};
+            own[out->settings_n++] = (struct client_setting){arena_text(a, "%.*s", v->name.n, v->name.p),
+                                                             arena_text(a, "%.*s", v->value.n, v->value.p)};
     return 0;
 }
 
@@ -52,7 +52,7 @@ static int forget_promotion(struct state *state, const char *topic, struct arena
     int rc = mirror_state_load(state);
     if (rc && rc != -ENOENT)
         return rc;
-    if (!mirror_copy_read(a, mirror_state_get(state, mirror_text(a, "copy/%s", topic)), &id) ||
+    if (!mirror_copy_read(a, mirror_state_get(state, arena_text(a, "copy/%s", topic)), &id) ||
         !mirror_state_get(state, mirror_key(a, "cut", &id, NULL)))
         return client_fail(state->client, -ENOENT, "the target has no topic %s", topic);
     return drop_records(state, &id, a);

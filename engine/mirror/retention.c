@@ -29,7 +29,7 @@ struct holding {
 static const char *value_in(const config_list *settings, const char *key, struct arena *a)
 {
     const config_entry *v = mirror_find_setting(settings, key);
-    return v ? mirror_text(a, "%.*s", v->value.n, v->value.p) : "";
+    return v ? arena_text(a, "%.*s", v->value.n, v->value.p) : "";
 }
 
 static int64_t amount(const char *value)
@@ -61,7 +61,7 @@ static const char *wanted(const struct holding *h, const char *key)
 static void hold(struct holding *h, const char *key, const char *value)
 {
     uint32_t i = index_of(h, key);
-    h->held = mirror_text(h->arena, "%s%s%s=%s", h->held, *h->held ? " " : "", key, wanted(h, key));
+    h->held = arena_text(h->arena, "%s%s%s=%s", h->held, *h->held ? " " : "", key, wanted(h, key));
     if (i < h->n)
         h->v[i] = h->v[--h->n];
     if (strcmp(value, current(h, key)) != 0)
@@ -114,15 +114,15 @@ const char *mirror_topic_advice(const struct mirror_config *cfg, const struct ca
     int64_t tombstones_ms = tombstones_ms_of(&t->source_settings, a);
     int64_t copy_ms = ASSUMED_PAUSE_MS + SL_MAX(bytes, INT64_C(0)) / ASSUMED_BYTES_PER_MS;
     if (tombstones_ms < copy_ms)
-        return mirror_text(a,
-                           "source: topic %s has delete.retention.ms=%" PRId64
-                           ", and its copy stops as stale if the first copy or a pause takes longer: raise "
-                           "delete.retention.ms at the source to at least %" PRId64,
-                           t->name, tombstones_ms, copy_ms);
+        return arena_text(a,
+                          "source: topic %s has delete.retention.ms=%" PRId64
+                          ", and its copy stops as stale if the first copy or a pause takes longer: raise "
+                          "delete.retention.ms at the source to at least %" PRId64,
+                          t->name, tombstones_ms, copy_ms);
     if (mirror_list_has("*-repartition", t->name) && !mirror_list_has(cfg->topics_purge, t->name))
-        return mirror_text(a,
-                           "topic %s looks like a repartition topic of Kafka Streams, whose copy grows "
-                           "without limit unless its purges are copied: set topics.purge=*-repartition",
-                           t->name);
+        return arena_text(a,
+                          "topic %s looks like a repartition topic of Kafka Streams, whose copy grows "
+                          "without limit unless its purges are copied: set topics.purge=*-repartition",
+                          t->name);
     return NULL;
 }

@@ -116,7 +116,7 @@ void mirror_state_set(const struct state *s, struct state_changes *changes, cons
 void mirror_state_drop(const struct state *s, struct state_changes *changes, const char *prefix)
 {
     for (const struct state_entry *e = NULL; (e = mirror_state_next(s, e, prefix));)
-        mirror_state_set(s, changes, mirror_text(changes->arena, "%s", e->key), NULL);
+        mirror_state_set(s, changes, arena_text(changes->arena, "%s", e->key), NULL);
 }
 
 // ---- the topic -------------------------------------------------------------------------------------------------------
@@ -271,8 +271,8 @@ int mirror_state_write_guarded(struct state *s, struct state_changes *changes, s
     if (!changes->first)
         return 0;
     fiber_lock(&s->lock);
-    const char *value = mirror_text(changes->arena, "{\"offset\":%" PRId64 ",\"clock\":%" PRIu64 "}", s->next,
-                                    reactor_now(r));
+    const char *value =
+        arena_text(changes->arena, "{\"offset\":%" PRId64 ",\"clock\":%" PRIu64 "}", s->next, reactor_now(r));
     mirror_state_set(s, changes, guard->key, value);
     for (const struct state_change *c = changes->first; c && !rc; c = c->next)
         rc = batch_builder_append(&b, reactor_wall_ms(r), bytes_of(c->key), bytes_of(c->value), NULL, 0);

@@ -48,8 +48,8 @@ static void age(struct reading *r, struct mirror_progress *p)
         return;
     t->problem = MIRROR_NOT_RUNNING;
     t->message =
-        mirror_text(r->arena, "no copier has reported this topic for %lld s: start `sluice mirror run`",
-                    (long long)(silence / 1000));
+        arena_text(r->arena, "no copier has reported this topic for %lld s: start `sluice mirror run`",
+                   (long long)(silence / 1000));
 }
 
 // False: the record is about a topic that no longer exists.
@@ -72,14 +72,14 @@ static bool read_topic(struct reading *r, const struct mirror_status *s, const c
     if (!p.topic.promoted && (!current || !s->running))
         age(r, &p);
     *out = p.topic;
-    out->name = mirror_text(r->arena, "%s", name);
+    out->name = arena_text(r->arena, "%s", name);
     mirror_topic_sum(out);
     return true;
 }
 
 static void read_topics(struct reading *r, struct mirror_status *s)
 {
-    const char *prefix = mirror_text(r->arena, "progress/%s/", s->name);
+    const char *prefix = arena_text(r->arena, "progress/%s/", s->name);
     s->topics = must_array(r->arena, count(&r->s.state, prefix), sizeof(*s->topics));
     for (const struct state_entry *e = NULL; (e = mirror_state_next(&r->s.state, e, prefix));)
         s->topics_n += read_topic(r, s, e->key + strlen(prefix), e->value, &s->topics[s->topics_n]);
@@ -126,7 +126,7 @@ static int read_all(struct client *target, enum depth depth, struct arena *a, st
         struct mirror_status *s = &(*out)[*n];
         if (!mirror_report_read(a, e->value, r.now_ms, s))
             continue;
-        s->name = mirror_text(a, "%s", e->key + strlen(prefix));
+        s->name = arena_text(a, "%s", e->key + strlen(prefix));
         read_topics(&r, s);
         ++*n;
     }

@@ -75,7 +75,7 @@ static void grow(struct mirror *m, struct topic *t, int32_t count, struct arena 
     if (t->parts_n >= count)
         return;
     const char *saved =
-        mirror_state_get(&m->s.state, mirror_text(a, "progress/%s/%s", m->s.cfg.name, t->name));
+        mirror_state_get(&m->s.state, arena_text(a, "progress/%s/%s", m->s.cfg.name, t->name));
     bool known = mirror_progress_read(a, saved, &progress) && sl_uuid_eq(&progress.id, &t->id[SIDE_TARGET]);
     for (; t->parts_n < count; t->parts_n++) {
         if (t->parts_n == t->parts_made) {
@@ -169,10 +169,10 @@ static void note_compaction(struct topic *t, const struct catalog_topic *c, stru
     const config_entry *policy = mirror_find_setting(&c->source_settings, "cleanup.policy");
     const config_entry *ms = mirror_find_setting(&c->source_settings, "delete.retention.ms");
     if (policy)
-        t->compacted = strstr(mirror_text(a, "%.*s", policy->value.n, policy->value.p), "compact") != NULL;
+        t->compacted = strstr(arena_text(a, "%.*s", policy->value.n, policy->value.p), "compact") != NULL;
     if (ms)
         t->delete_retention_ms =
-            SL_MAX(strtoll(mirror_text(a, "%.*s", ms->value.n, ms->value.p), NULL, 10), (long long)0);
+            SL_MAX(strtoll(arena_text(a, "%.*s", ms->value.n, ms->value.p), NULL, 10), (long long)0);
 }
 
 // `value` NULL deletes the key.
@@ -261,7 +261,7 @@ static int write_pin(struct mirror *m, const struct catalog *all, const struct c
                      struct arena *a, struct mirror_pin *pin)
 {
     struct kp_str cluster = all->source.cluster_id.n > 0 ? all->source.cluster_id : KP_STR_LIT("");
-    *pin = (struct mirror_pin){.cluster = mirror_text(a, "%.*s", cluster.n, cluster.p),
+    *pin = (struct mirror_pin){.cluster = arena_text(a, "%.*s", cluster.n, cluster.p),
                                .topic = c->source->topic_id,
                                .time_ms = reactor_wall_ms(m->s.r)};
     return save(m, mirror_key(a, "pin", &c->target->topic_id, NULL), mirror_pin_write(a, pin), a);
@@ -270,7 +270,7 @@ static int write_pin(struct mirror *m, const struct catalog *all, const struct c
 // By this record a promotion is found after its topic was deleted.
 static int remember(struct mirror *m, const char *name, const struct sl_uuid *id, struct arena *a)
 {
-    return save(m, mirror_text(a, "copy/%s", name), mirror_copy_write(a, id), a);
+    return save(m, arena_text(a, "copy/%s", name), mirror_copy_write(a, id), a);
 }
 
 static enum mirror_problem follow(struct mirror *m, struct topic *t, const struct catalog *all,
@@ -393,7 +393,7 @@ static int move_starts(struct mirror *m, struct arena *a)
                 t->purged ? p->step == PART_COPYING && p->target_start < start : mirror_part_needs_trim(p);
             starts[n] = (struct client_part){.topic = t->name, .partition = i, .offset = start};
             if (trim && !t->purged && check_beginning(m, p, start, &trim))
-                failure = mirror_text(a, "%s", m->s.error);
+                failure = arena_text(a, "%s", m->s.error);
             else
                 n += trim;
         }
@@ -409,7 +409,7 @@ static int move_starts(struct mirror *m, struct arena *a)
                 sl_log(SL_INFO, "mirror", "deleted records as the source did partition=%s-%d before=%" PRId64,
                        t->name, p->index, starts[i].offset);
             else if (t->purged && error != KERR_POLICY_VIOLATION)
-                failure = mirror_text(a, "target: purging topic %s: %s", t->name, kerr_name(error));
+                failure = arena_text(a, "target: purging topic %s: %s", t->name, kerr_name(error));
         }
     }
     return failure ? MIRROR_FAIL(&m->s, -EAGAIN, "%s", failure) : 0;

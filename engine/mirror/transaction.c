@@ -50,15 +50,15 @@ struct mirror_owner mirror_transaction_owner(struct client *source, const struct
             continue;
         struct kp_str id = resp.transaction_states->transactional_id;
         const char *text =
-            mirror_text(a, " (producer id %" PRId64 ", transactional id %.*s)", producer, id.n, id.p);
+            arena_text(a, " (producer id %" PRId64 ", transactional id %.*s)", producer, id.n, id.p);
         return (struct mirror_owner){OWNER_BOTH_IDS, text};
     }
-    return (struct mirror_owner){OWNER_PRODUCER_ID, mirror_text(a, " (producer id %" PRId64 ")", producer)};
+    return (struct mirror_owner){OWNER_PRODUCER_ID, arena_text(a, " (producer id %" PRId64 ")", producer)};
 }
 
 const char *mirror_transaction_text(const struct client_part *stable, const char *owner, struct arena *a)
 {
-    return mirror_text(
+    return arena_text(
         a,
         "partition %s-%d has an open transaction at the source, from offset %" PRId64
         "%s, and nothing after that is copied: let it end, or use `sluice transaction abort` there",

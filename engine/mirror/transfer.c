@@ -32,7 +32,7 @@ static struct mirror_copied *result_of(struct transfer *x, const char *topic)
         at = &(*at)->next;
     if (!*at) {
         *at = must_array(x->results, 1, sizeof(**at));
-        (*at)->topic = mirror_text(x->results, "%s", topic);
+        (*at)->topic = arena_text(x->results, "%s", topic);
     }
     return *at;
 }
@@ -113,7 +113,7 @@ static int check_patterns(struct transfer *x)
 {
     const char *list = x->how->topics ? x->how->topics : "*", *begin, *end;
     while (mirror_list_next(&list, &begin, &end)) {
-        const char *pattern = mirror_text(&x->arena, "%.*s", (int)(end - begin), begin);
+        const char *pattern = arena_text(&x->arena, "%.*s", (int)(end - begin), begin);
         uint32_t i = 0;
         while (i < x->pairs_n && !mirror_list_has(pattern, x->pairs[i].topic))
             i++;
@@ -134,7 +134,7 @@ static int choose_all(struct transfer *x)
     rc = mirror_of_target(&x->s, mirror_state_load(&x->s.state));
     if (rc)
         return rc == -ENOENT ? MIRROR_FAIL(&x->s, -EINVAL, "the target has never had a mirror") : rc;
-    mirror_state_guard(&x->s.state, mirror_text(&x->arena, "transfer/%s", x->s.cfg.name), &x->guard);
+    mirror_state_guard(&x->s.state, arena_text(&x->arena, "transfer/%s", x->s.cfg.name), &x->guard);
     for (uint32_t i = 0; i < all.topics_n; i++) {
         const mirror_topic_metadata *t =
             x->direction == MIRROR_FETCHED ? all.topics[i].source : all.topics[i].target;

@@ -462,7 +462,7 @@ static const char *patterns_of(struct cli *c)
 {
     const char *list = NULL;
     for (uint32_t i = 1; i < c->args->rest_n; i++)
-        list = list ? mirror_text(&c->arena, "%s,%s", list, c->args->rest[i]) : c->args->rest[i];
+        list = list ? arena_text(&c->arena, "%s,%s", list, c->args->rest[i]) : c->args->rest[i];
     return list;
 }
 
@@ -524,8 +524,8 @@ static bool on_conflicts(void *arg, const struct conflicts *found)
 static struct conflicts_sides sides_of(struct cli *c, const struct mirror_config *cfg,
                                        enum mirror_direction direction)
 {
-    const char *old = mirror_text(&c->arena, "the original cluster (%s)", cfg->source.brokers);
-    const char *promoted = mirror_text(&c->arena, "the promoted cluster (%s)", cfg->target.brokers);
+    const char *old = arena_text(&c->arena, "the original cluster (%s)", cfg->source.brokers);
+    const char *promoted = arena_text(&c->arena, "the promoted cluster (%s)", cfg->target.brokers);
     return direction == MIRROR_FETCHED ? (struct conflicts_sides){old, promoted, true}
                                        : (struct conflicts_sides){promoted, old, true};
 }

@@ -19,7 +19,7 @@ const struct sl_uuid *restore_groups_read(struct restore_groups *g, const char *
 {
     struct arena *a = &g->c->arena;
     struct logfile f = {0};
-    const char *path = mirror_text(a, "%s/" DELETED_GROUPS_FILE, dir);
+    const char *path = arena_text(a, "%s/" DELETED_GROUPS_FILE, dir);
     if (!g->files)
         g->files = must_array(a, g->c->args->rest_n, sizeof(*g->files));
     int rc = logfile_open(&f, path);
@@ -65,8 +65,8 @@ static bool check_coverage(struct restore_groups *g, bool *ask)
              "TOPIC-0" GROUPS_DIR_MARK
              "*-delete, which appears a moment after the deletion. A broker that crashed then, or ran "
              "Kafka or an older release, has none",
-             all ? mirror_text(&g->c->arena, "the groups of %d of the %d partitions of " OFFSETS_TOPIC,
-                               lacking, all)
+             all ? arena_text(&g->c->arena, "the groups of %d of the %d partitions of " OFFSETS_TOPIC,
+                              lacking, all)
                  : "the cluster's groups");
     *ask = true;
     return true;

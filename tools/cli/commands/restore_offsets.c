@@ -22,13 +22,13 @@ typedef struct kp_append_at_response_partition response;
 // ---- the topic ------------------------------------------------------------------------------------------------------------
 const char *restore_mirror_name(struct cli *c)
 {
-    return mirror_text(&c->arena, NAME_PREFIX "%" PRId64, reactor_wall_ms(reactor_current()));
+    return arena_text(&c->arena, NAME_PREFIX "%" PRId64, reactor_wall_ms(reactor_current()));
 }
 
 static int promote(const struct restore_mirror *m, bool validate_only, alter_result *out)
 {
     const struct client_setting setting = {MIRROR_TOPIC_KEY,
-                                           mirror_text(&m->c->arena, MIRROR_PROMOTE "%s", m->name)};
+                                           arena_text(&m->c->arena, MIRROR_PROMOTE "%s", m->name)};
     const struct config_change change = {
         {.route = CLIENT_CONTROLLER}, RESOURCE_TOPIC, m->topic, &setting, 1, validate_only};
     return client_alter_configs(m->c->client, change, out, &m->c->arena);
@@ -45,9 +45,9 @@ const char *restore_mirror_obstacle(const struct restore_mirror *m, new_topic pl
         promote(m, true, &altered))
         return cli_text(c, kp_str_of(client_error(c->client)));
     if (created.error_code)
-        return mirror_text(&c->arena, "the controller refuses a topic with " MIRROR_TOPIC_KEY " (%s)",
-                           created.error_message.n > 0 ? cli_text(c, created.error_message)
-                                                       : kerr_name(created.error_code));
+        return arena_text(&c->arena, "the controller refuses a topic with " MIRROR_TOPIC_KEY " (%s)",
+                          created.error_message.n > 0 ? cli_text(c, created.error_message)
+                                                      : kerr_name(created.error_code));
     if (altered.error_code == KERR_TOPIC_AUTHORIZATION_FAILED)
         return "that needs AlterConfigs on the topic";
     return NULL;
@@ -112,7 +112,7 @@ static bool ask(const struct restore_mirror *m, struct mirror_append what, respo
     progress_end();
     if (rc)
         return !cli_error(m->c, "partition %d: %s", index, client_error(client));
-    return !cli_refused(m->c, "partition", mirror_text(a, "%s-%d", m->topic, index), out->error_code,
+    return !cli_refused(m->c, "partition", arena_text(a, "%s-%d", m->topic, index), out->error_code,
                         out->error_message);
 }
 
