@@ -17,7 +17,8 @@ static bool judge(struct kp_str text, struct kp_str filter, struct record_bytes 
     struct search *s = search_new(text, filter, err, sizeof(err));
     if (!s)
         return false;
-    *out = search_judge(s, &(struct record){.key = RECORD_NULL, .value = value});
+    *out =
+        search_judge(s, &(struct record){.key = RECORD_NULL, .value = value}, (struct search_undecoded){0});
     search_free(s);
     return true;
 }

@@ -30,7 +30,7 @@ static int judge(const char *text, const char *filter, struct record_bytes value
     struct search *s = search_new(kp_str_of(text), kp_str_of(filter), err, sizeof(err));
     if (!s)
         return -1;
-    int verdict = (int)search_judge(s, &r);
+    int verdict = (int)search_judge(s, &r, (struct search_undecoded){0});
     search_free(s);
     return verdict;
 }
@@ -77,7 +77,7 @@ static void test_binary_keys(void **state)
         char err[256];
         const struct record r = {.key = record_bytes_make(cases[i].key, cases[i].n)};
         struct search *s = search_new(kp_str_of(cases[i].text), kp_str_of(cases[i].filter), err, sizeof(err));
-        if (search_judge(s, &r) != cases[i].verdict)
+        if (search_judge(s, &r, (struct search_undecoded){0}) != cases[i].verdict)
             fail_msg("case %zu", i);
         search_free(s);
     }
@@ -141,7 +141,7 @@ static void test_filter_limit(void **state)
     for (int i = 0; i < 400000; i++)
         sbuf_puts(&b, i ? ",1" : "[1");
     sbuf_putc(&b, ']');
-    assert_int_equal(judge(NULL, "[0] = 1", record_bytes_make(b.data, b.len)), SEARCH_TOO_LARGE);
+    assert_int_equal(judge(NULL, "[0] = 1", record_bytes_make(b.data, b.len)), SEARCH_UNKNOWN);
     sbuf_free(&b);
 }
 
