@@ -147,8 +147,6 @@ static void refuse(struct login *g, int16_t error)
 }
 
 // ---- the session -------------------------------------------------------------------------------------------------------
-static const char USER_DELETED[] = "its user was deleted";
-
 static const char *session_over(struct conn *c)
 {
     reactor_count(c->net->r, METRIC_SESSIONS_EXPIRED, 1);
@@ -185,26 +183,27 @@ static bool token_gone(const struct login *g)
     return g->token && (!t || token_expired(t, reactor_wall_ms(n->r)));
 }
 
-// Kafka lets a deleted user go on. Here only the nodes' own user does, since nobody could create it again without their connections.
-static bool user_gone(struct login *g)
+// Kafka lets a deleted user go on. Here that holds only where nodes connect: without their connections, nobody could create their user again.
+static bool ends_with_user(const struct login *g)
 {
-    struct conn *c = g->conn;
-    if (!g->ends_with_user || credentials_has(net_image(c->net)->credentials, c->user))
-        return false;
-    g->ends_with_user = !sasl_is_node_user(c->net->cfg.cfg, c->listener->name, g->mechanism, c->user);
-    return g->ends_with_user;
+    const struct conn *c = g->conn;
+    const struct meta_image *img = net_image(c->net);
+    const struct cfg_listener *between = cfg_inter_broker(c->net->cfg.cfg);
+    bool of_nodes = c->listener->controller || (between && strcmp(between->name, c->listener->name) == 0);
+    return sasl_is_scram(g->sasl.mechanism) && !g->token && img &&
+           credentials_has(img->credentials, c->user) && !(of_nodes && cfg_clustered(c->net->cfg.cfg));
 }
 
 // A token that has only reached its end is no revocation: its session ends like any other.
 void login_tick(struct conn *c)
 {
     struct login *g = c->login;
-    if (!list_empty(&c->requests) && is_fetch(list_first(&c->requests)) && user_gone(g)) {
-        conn_close(c, USER_DELETED);
-        return;
-    }
-    if (token_gone(g) && reactor_wall_ms(c->net->r) < g->token_ends_ms && !list_empty(&c->requests) &&
-        !g->pending)
+    bool was_gone = g->user_was_gone; // One tick's grace lets a user who deletes themself finish that.
+    g->user_was_gone = g->ends_with_user && !credentials_has(net_image(c->net)->credentials, c->user);
+    if (was_gone && g->user_was_gone)
+        conn_close(c, "its user was deleted");
+    else if (token_gone(g) && reactor_wall_ms(c->net->r) < g->token_ends_ms && !list_empty(&c->requests) &&
+             !g->pending)
         conn_close(c, session_over(c));
 }
 
@@ -228,10 +227,7 @@ static void begin_session(struct login *g)
     free(g->token);
     g->token = g->sasl.token.len ? sbuf_steal(&g->sasl.token) : NULL;
     g->token_ends_ms = g->sasl.expires_ms;
-    const struct meta_image *img = net_image(c->net);
-    g->mechanism = g->sasl.mechanism;
-    g->ends_with_user =
-        sasl_is_scram(g->mechanism) && !g->token && img && credentials_has(img->credentials, c->user);
+    g->ends_with_user = ends_with_user(g);
     c->by_token = g->token;
     c->mechanism = sasl_name(g->sasl.mechanism);
     c->logs_in = false;
@@ -266,9 +262,9 @@ bool login_admits(struct req *r)
     struct login *g = c->login;
     if (g->phase == LOGIN_SESSION) {
         bool over = (g->ends && reactor_now(r->net->r) >= g->ends) || token_gone(g);
-        if ((!over && !user_gone(g)) || r->key == KEY_SASL_HANDSHAKE)
+        if (!over || r->key == KEY_SASL_HANDSHAKE)
             return true;
-        req_close(r, over ? session_over(c) : USER_DELETED);
+        req_close(r, session_over(c));
         return false;
     }
     if (g->phase == LOGIN_REFUSED) {

@@ -28,7 +28,7 @@ void login_free(struct conn *c);
 bool login_admits(struct req *r);
 // The next frame is a bare SASL message, as after SaslHandshake 0.
 bool login_is_bare(const struct conn *c);
-// Each second, with conn->login: closes it if its delegation token has gone, or if its user has while a fetch waits.
+// Each second, with conn->login: closes it if its delegation token or its user has gone.
 void login_tick(struct conn *c);
 // The two APIs. They answer the request, now or later.
 void login_handshake(struct req *r, struct kp_str mechanism);

@@ -37,10 +37,9 @@ struct login {
     // the session
     uint64_t ends, renewed_at; // 0: never
     struct timer expiry;
-    enum sasl_mechanism mechanism;
-    bool
-        ends_with_user; // its user has SCRAM credentials in the metadata, and their deletion ends the session
-    char *token;        // id of its delegation token, or NULL
+    bool ends_with_user;   // the deletion of its user's SCRAM credentials ends it
+    bool user_was_gone;    // at the last tick
+    char *token;           // id of its delegation token, or NULL
     int64_t token_ends_ms; // as it was when the session began; wall clock
 };
 

@@ -710,8 +710,8 @@ const struct cli_command cli_commands[] = {
      "Prompts for the password, or reads it from the first line of standard input.", user_set_options,
      user_set, 1, 1, CLI_WORD, DESTROYS_AS_NAMED},
     {"user delete", "NAME", "delete a SCRAM user",
-     "Sluice closes the user's connections. Kafka leaves them open until their session expires "
-     "(connections.max.reauth.ms).",
+     "Sluice closes the user's connections, except on a cluster's inter-broker and controller listeners. "
+     "There, and in Kafka, they stay until their session expires (connections.max.reauth.ms).",
      SURE, user_delete, 1, 1, CLI_WORD, DESTROYS_IF_CONFIRMED},
     {"user declare", "[NAME...]",
      "remember a list of SCRAM users, and delete those that only an earlier list had",

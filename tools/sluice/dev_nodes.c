@@ -53,6 +53,8 @@ static bool check_node_count(struct dev *d)
         if (stored || access(log_file(d, i), F_OK) == 0) // A test may have removed a node's data.
             found = i + 1;
     }
+    for (int i = d->nodes_n; !has_data && i < found; i++) // These logs would count next time.
+        (void)unlink(log_file(d, i));
     return !has_data || found == d->nodes_n ||
            dev_error("%s has the data of --nodes %d: pass that, or name another directory", d->dir, found);
 }

@@ -32,9 +32,6 @@ const struct sasl_realm *sasl_realm_of(const struct sasl_realm *all,
                                        const char *listener); // NULL: it has no SASL
 
 bool sasl_realm_offers(const struct sasl_realm *r, int mechanism);
-// Whether nodes log in with this name on that listener. It may read the JAAS file.
-bool sasl_is_node_user(const struct config *cfg, const char *listener, enum sasl_mechanism m,
-                       const char *name);
 
 // The options of a listener's login module for a mechanism, in `a`: from listener.name.L.M.sasl.jaas.config, else from the section
 // l.KafkaServer or KafkaServer of sluice.jaas.file. *out is NULL if there are none. 0, or -EINVAL with `err`.

@@ -106,19 +106,6 @@ static bool has_user(const char *users, const char *name)
     return found;
 }
 
-bool sasl_is_node_user(const struct config *cfg, const char *listener, enum sasl_mechanism m,
-                       const char *name)
-{
-    const struct jaas_option *options;
-    struct arena a;
-    char why[200];
-    arena_init(&a, 0);
-    bool found = !sasl_listener_options(cfg, listener, m, &a, &options, why, sizeof(why)) &&
-                 strcmp(jaas_find(options, "", "username") ?: "", name) == 0;
-    arena_free(&a);
-    return found;
-}
-
 bool sasl_is_in_users(const struct config *cfg, const char *name)
 {
     size_t n;

@@ -25,7 +25,6 @@ class Scene:
     def __init__(self, ctx):
         self.ctx, self.console = ctx, Console()
         config = CONFIG | {"sluice.console.listener": self.console.address, "offsets.topic.num.partitions": 1}
-        config["listener.name.users.scram-sha-256.sasl.jaas.config"] = f'{logins.SCRAM} username="node" password="unused";'
         self.broker = logins.secured(ctx, {"USERS": "SASL_PLAINTEXT"}, config | {"sluice.console.client.config": ctx.tmp / "console"},
                                      start=False)  # fmt: skip
         (ctx.tmp / "console").write_text(f"bootstrap.servers={self.broker.bootstrap}\n")
@@ -109,25 +108,16 @@ class Scene:
         same({"two", "by-hand"}, users(), "users after an empty list")
 
     def deleted_user(self):
-        """A new password ends no session, but a deletion does. The user with which nodes would log in there keeps its own."""
-
-        def is_served(session):
-            try:
-                return bool(session.call("Metadata", 9, {"Topics": []})["Brokers"])
-            except (OSError, Closed):
-                return False
-
-        with contextlib.ExitStack() as stack:
-            sessions = {}
-            for user in ("node", "dave"):
-                self.cli.run("user", "set", user, data=logins.password_of(user).encode())
-                sessions[user] = stack.enter_context(contextlib.closing(logins.Session(self.broker, "USERS")))
-                same(0, sessions[user].scram(user)["ErrorCode"], "error of the login")
-                self.cli.run("user", "set", user, data=b"another password")
-                check(is_served(sessions[user]), "a new password has ended the session")
-                self.cli.run("user", "delete", user, "-y")
-            wait_until(lambda: not is_served(sessions["dave"]), 60, "the end of the deleted user's session")
-            check(is_served(sessions["node"]), "the nodes' user has lost its connection")
+        """A new password closes no connection, but a deletion closes even an idle one."""
+        self.cli.run("user", "set", "dave", data=logins.password_of("dave").encode())
+        with contextlib.closing(logins.Session(self.broker, "USERS")) as s:
+            same(0, s.scram("dave")["ErrorCode"], "error of the login")
+            self.cli.run("user", "set", "dave", data=b"another password")
+            check(s.call("Metadata", 9, {"Topics": []})["Brokers"], "a new password has ended the session")
+            self.cli.run("user", "delete", "dave", "-y")
+            logins.logged(self.broker, "its user was deleted")
+            with contextlib.suppress(OSError, Closed):
+                check(not s.call("Metadata", 9, {"Topics": []}), "the deleted user is still served")
 
     # ---- pages
 

@@ -70,7 +70,7 @@ function setUser(known) {
 
 /** @param {User} known */
 function removeUser({ user }) {
-    destroy('Delete', user, 'This user can no longer authenticate with SCRAM. Its ACLs stay. Sluice closes its connections, but Kafka leaves them open.',
+    destroy('Delete', user, 'This user can no longer authenticate with SCRAM. Its ACLs stay. Sluice closes its connections, except on the listeners between nodes. Kafka leaves them open.',
         () => api('user', { user, delete: true, ...CONFIRMED }));
 }
 
