@@ -12,7 +12,6 @@ from lib.browser import Browser
 from lib.console import Console, keep_up
 from lib.results import check, same
 from lib.spec import Closed
-from lib.wait import wait_until
 
 CONFIG = {"authorizer.class.name": "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users": "User:ANONYMOUS;User:alice"}
 LISTS = ["User:alice, User:bob", "User:alice,User:bob", "alice,bob", "User:alice;User:bob", "User:alice User:bob", "alice,",
