@@ -262,8 +262,9 @@ static const char *choose_min_insync(struct cutover *c, const struct compared_to
         MIRROR_WARN(c, "topic %s gets the setting " CLIENT_MIN_INSYNC "=%d", t->name, n);
     if (n < theirs)
         MIRROR_WARN(c,
-                    "topic %s acknowledges records with %d of the source's %d copies: once it has enough "
-                    "replicas in sync, run `sluice topic alter %s " CLIENT_MIN_INSYNC "=%d` on the target",
+                    "topic %s acknowledges records with %d of the source's %d copies: once it has as many "
+                    "replicas as the source, all in sync, run `sluice topic alter %s " CLIENT_MIN_INSYNC
+                    "=%d` on the target",
                     t->name, n, theirs, t->name, theirs);
     return n > ours ? arena_text(&c->arena, "%d", n) : NULL;
 }

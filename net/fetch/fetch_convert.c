@@ -282,7 +282,10 @@ static int64_t leave_out_fillers(const struct shard_fetch_part *from, struct kep
     while (c.left >= sizeof(head)) {
         struct cursor ahead = c;
         cursor_take(&ahead, head, sizeof(head));
-        size_t n = batch_length(head) < 0 ? c.left : SL_MIN(batch_size(head), c.left);
+        // A filler may have been the one batch that comes whole. The stump of the next would be all that each fetch brings.
+        if (batch_length(head) < 0 || batch_size(head) > c.left)
+            break;
+        size_t n = batch_size(head);
         if (is_filler(head)) {
             behind = batch_base_offset(head) + batch_last_offset_delta(head) + 1;
             cursor_take(&c, NULL, n);

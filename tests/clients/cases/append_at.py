@@ -183,10 +183,10 @@ def kcat_reads(broker, offsets):
         same(expected, [int(o) for o in got.split()], f"offsets from {start} on")
 
 
-def kafka_go_fetch(c, topic, offset, wait_ms=100):
+def kafka_go_fetch(c, topic, offset, wait_ms=100, max_bytes=1 << 20):
     """The request of kafka-go's Reader. The high watermark, and the last offset of each batch in the response."""
-    body = struct.pack(">iiiibiii", -1, wait_ms, 1, 1 << 20, 0, 0, -1, 1) + wire.string(topic)
-    r = c.call(wire.FETCH, 10, body + struct.pack(">iiiqqii", 1, 0, -1, offset, 0, 1 << 20, 0))
+    body = struct.pack(">iiiibiii", -1, wait_ms, 1, max_bytes, 0, 0, -1, 1) + wire.string(topic)
+    r = c.call(wire.FETCH, 10, body + struct.pack(">iiiqqii", 1, 0, -1, offset, 0, max_bytes, 0))
     r.take(14)
     r.string()
     r.take(8)
@@ -213,6 +213,8 @@ def kafka_go_reads(g, offsets):
         same((0, 1, 11), t.append(records(10, 10, b"b")), "the next record")
         same((11, [10]), kafka_go_fetch(c, t.name, 5), "the batches behind the filler")
         same((11, [0, 10]), kafka_go_fetch(c, t.name, 0), "the batches on both sides of the filler, in one response")
+        same(0, t.append(skip(11, 20), records(20, 20, bytes(5000)))[0], "error of a large batch behind a filler")
+        same((21, [20]), kafka_go_fetch(c, t.name, 11, max_bytes=2000), "a batch above the limit behind a filler")
 
 
 def client_reads(ctx, broker, kind, offsets):
