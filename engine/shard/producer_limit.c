@@ -140,7 +140,7 @@ void producer_limit_start(struct shard *s)
     s->eviction.not_before = 0; // a follower that has filled the budget waits for one tick at most
     look(s);
     if (s->eviction.ticks == PRODUCER_IDLE_S) // What the start has loaded is idle by now.
-        s->cfg.producers->restarted = false;
+        s->cfg.producers->spared = 0;
     if (++s->eviction.ticks % UNHURRIED_TICKS == 0 && producer_budget_borrows(s->cfg.producers))
         evict(s);
     refused_ids_trim(&s->refused_ids, reactor_now(s->r));

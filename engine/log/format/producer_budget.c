@@ -27,19 +27,20 @@ static uint64_t unlowered(const struct producer_budget *b)
     return SL_MAX(entries, producer_budget_limit(b));
 }
 
-static bool expects_retries(const struct producer_budget *b)
+static uint64_t spared_of(const struct producer_budget *b)
 {
-    return b->restarted && !SL_CANARY(STAMPS_EVICT_EARLY);
+    uint64_t spared = b->spared, followed = b->limits.followed;
+    return SL_CANARY(STAMPS_EVICT_EARLY) ? 0 : SL_MIN(spared, followed);
 }
 
 static uint64_t overfull_from(const struct producer_budget *b)
 {
-    return expects_retries(b) ? b->limits.followed : tight_from(unlowered(b));
+    return SL_MAX(spared_of(b), tight_from(unlowered(b)));
 }
 
 static uint64_t stamped_goal(const struct producer_budget *b)
 {
-    return expects_retries(b) ? tight_from(b->limits.followed) : near_from(unlowered(b));
+    return SL_MAX(tight_from(spared_of(b)), near_from(unlowered(b)));
 }
 
 void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits)
@@ -58,13 +59,14 @@ void producer_budget_init(struct producer_budget *b, struct producer_limits limi
     *b = (struct producer_budget){.loading = {.on = true, .wall_ms = wall_ms}};
     producer_budget_set_limits(b, limits);
     list_init(&b->loading.states);
-    b->restarted = true;
+    b->spared = UINT64_MAX;
 }
 
 void producer_budget_loaded(struct producer_budget *b, uint32_t now)
 {
     b->loading.on = false;
-    b->restarted = b->used >= near_from(b->limits.entries);
+    uint64_t used = b->used, limit = unlowered(b);
+    b->spared = used >= near_from(limit) ? SL_MAX(used, limit) + limit / 8 : 0;
     for (struct list_node *n; (n = list_pop_front(&b->loading.states));)
         list_entry(n, struct producer_state, loading)->inherited_at = now;
 }

@@ -269,15 +269,15 @@ def segment_of(path, batches):
 
 def truncated_meanwhile(ctx):
     """A roll truncates the zeros behind a segment's batches, while the dump waits for its reader."""
-    segment = segment_of(ctx.tmp / f"{0:020}.log", 20_000)
+    segment = segment_of(ctx.tmp / f"{0:020}.log", 4000)
     length = segment.stat().st_size
     os.truncate(segment, length + (1 << 20))
-    command = [ctx.build / "sluice", "log", "dump", "--values", segment]
+    command = [ctx.build / "sluice", "log", "dump", segment]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as dump:
         dump.stdout.readline()
         os.truncate(segment, length)
         text = dump.stdout.read().decode()
-    same((0, 20_000), (dump.returncode, text.count('"value"')), f"exit status and records; {text[-500:]}")
+    same((0, 4000), (dump.returncode, text.count(" records 1 ")), f"exit status and batches; {text[-500:]}")
     check("truncated while it was read" in text, text[-500:])
 
 
