@@ -59,6 +59,7 @@ build_locked() {
         (cd "$dir" && xargs -d '\n' -a warned rm -f warned)
     fi
     export CCACHE_DEPEND=1 # a miss does not run the preprocessor twice
+    export CCACHE_BASEDIR=$ROOT CCACHE_NOHASHDIR=1 # another checkout finds the same objects
     # Each of a thousand compilers would otherwise grow its heap page by page.
     export GLIBC_TUNABLES=${GLIBC_TUNABLES-glibc.malloc.hugetlb=1:glibc.malloc.top_pad=8388608:glibc.malloc.tcache_count=1000}
     NINJA_STATUS='step %f %t ' ninja -C "$dir" -j "$JOBS" "$@" | tenths >&2
