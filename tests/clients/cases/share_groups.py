@@ -141,7 +141,7 @@ def command_line(ctx, apis, broker):
     wait_until(lambda: not member.caller.call("StreamsGroupHeartbeat", 0, beat)["ErrorCode"], 60, "a streams group")
     done = subprocess.run([ctx.build / "sluice", "group", "lag", "-b", broker.bootstrap], capture_output=True, text=True, check=False)
     same((0, ""), (done.returncode, done.stderr), "status and errors")
-    check("seen-topic\tseen-topic\t1\t7\tStable\t1" in done.stdout.splitlines(), done.stdout)
+    check("seen-topic\tseen-topic\t1\t7\tStable\t1\t0" in done.stdout.splitlines(), done.stdout)
 
 
 def switched_on(apis, broker):

@@ -8,6 +8,7 @@ from lib.wait import wait_until
 from step import LONG_SESSIONS, Step
 
 CONFIG = {"offsets.topic.num.partitions": "3", "transaction.state.log.num.partitions": "3", **LONG_SESSIONS}
+CONFIG["log.retention.ms"] = "-1"  # The records are years old, and Kafka first applies retention 30 s after its start.
 TOPIC = "txn"
 CONCURRENT, LOADING, NOT_THERE = 51, 14, 15
 UNSTABLE_OFFSET_COMMIT = 88
