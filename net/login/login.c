@@ -183,7 +183,7 @@ static bool token_gone(const struct login *g)
     return g->token && (!t || token_expired(t, reactor_wall_ms(n->r)));
 }
 
-// Kafka lets a deleted user go on. Here that holds only where nodes connect: without their connections, nobody could create their user again.
+// Kafka lets a deleted user go on. Here that holds only where nodes connect: without them, nobody could create their user again.
 static bool ends_with_user(const struct login *g)
 {
     const struct conn *c = g->conn;

@@ -294,15 +294,16 @@ int tls_listeners_load(const struct config *cfg, const struct peer_security *pee
     size_t n;
     const struct cfg_listener *l = cfg_listeners(cfg, &n), *controller = cfg_controller(cfg);
     struct tls_listeners *all = calloc(1, sizeof(*all) + (n + 1) * sizeof(all->at[0]));
+    bool uses_controller_listener = cfg_clustered(cfg);
     int rc = 0;
     *out = NULL;
     if (!all)
         sl_panic("out of memory for TLS");
     pthread_mutex_init(&all->renewing, NULL);
     for (size_t i = 0; i < n && !rc; i++)
-        if (speaks_tls(&l[i]) && (!l[i].controller || cfg_clustered(cfg)))
+        if (speaks_tls(&l[i]) && (!l[i].controller || uses_controller_listener))
             rc = add(all, (struct tls_listener){.cfg = cfg, .l = &l[i], .listens = true}, peers, err, cap);
-    if (!rc && cfg_clustered(cfg) && speaks_tls(controller) && !tls_listener(all, controller->name))
+    if (!rc && uses_controller_listener && speaks_tls(controller) && !tls_listener(all, controller->name))
         rc = add(all, (struct tls_listener){.cfg = cfg, .l = controller}, peers, err, cap);
     if (!rc && all->stores)
         *out = all;
