@@ -117,7 +117,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_SLOWER_DISK_QUEUES] = "--shapes" SET("beside=3"),
     [SL_CANARY_WAVES_DELAY_TRIAL] = "--shapes" SET("waves=1"),
     [SL_CANARY_FITTING_LOAD_DIRECT] = "--shapes"
-        SET("paced=1,load-percent=47,partitions=19,value-bytes=20879,latency-us=1016"),
+        SET("paced=1,load-percent=47,partitions=20,value-bytes=20879,latency-us=1016"),
     [SL_CANARY_RETURN_CATCHES_UP] = "--shapes"
         SET("paced=1,load-percent=46,partitions=23,value-bytes=22223,latency-us=2216"),
     [SL_CANARY_SMALL_RANGES_QUEUE] = "--shapes"

@@ -138,6 +138,7 @@ void plot_tier_described(struct stage *s)
 // ---- a leader that begins where the store ends ----------------------------------------------------------------------------------
 // Node 2 has lost its log, and is elected because the topic allows that. It truncates node 1, which is still eligible, to below
 // the high watermark. Node 1 must not conclude that its disk went back, and leave the ELRs of all its partitions.
+// Nor must node 2, if it stops first and then follows node 1, whose high watermark is higher.
 void plot_tier_given_up_leads(struct stage *s)
 {
     sl_canary_old_controller = true; // it keeps both in the ELR
@@ -157,9 +158,17 @@ void plot_tier_given_up_leads(struct stage *s)
     ledger_forget(l, 6);
     stage_up(s, "2");
     STAGE_AWAIT(s, stage_leader(s, "t") == 2, "node 2 is not elected");
-    stage_up(s, "1");
-    int64_t epoch = meta_find_broker(stage_image(s), 1)->epoch;
+    int32_t follower = run_chance(s->r, 1, 2) ? 1 : 2;
+    if (follower == 2) {
+        stage_pass(s, SEC);
+        stage_stop(s, 2);
+        l->t->nodes[0].access.reach = REACH_WELL;
+        stage_up(s, "1");
+        STAGE_AWAIT(s, stage_leader(s, "t") == 1, "node 1 is not elected");
+    }
+    stage_up(s, follower == 1 ? "1" : "2");
+    int64_t epoch = meta_find_broker(stage_image(s), follower)->epoch;
     stage_await_sets(s, "t", "12", "");
-    if (meta_find_broker(stage_image(s), 1)->epoch != epoch)
-        run_fail(s->r, "node 1 registers anew, though its disk did not go back");
+    if (meta_find_broker(stage_image(s), follower)->epoch != epoch)
+        run_fail(s->r, "node %d registers anew, though its disk did not go back", follower);
 }
