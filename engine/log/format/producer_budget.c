@@ -66,8 +66,7 @@ void producer_budget_loaded(struct producer_budget *b, uint32_t now)
 {
     b->loading.on = false;
     uint64_t used = b->used, limit = unlowered(b);
-    b->spared = SL_MAX(used, limit) + limit / 8;
-    b->loaded_few = used < near_from(limit);
+    b->spared = used >= near_from(limit) ? SL_MAX(used, limit) + limit / 8 : 0;
     for (struct list_node *n; (n = list_pop_front(&b->loading.states));)
         list_entry(n, struct producer_state, loading)->inherited_at = now;
 }
@@ -181,8 +180,6 @@ bool producer_budget_admits(struct producer_budget *b, const struct producer_sta
         b->returned = beyond;
     if (fits(b, s->count, limit))
         return true;
-    if (b->loaded_few)
-        b->spared = 0;
     if (claim == CLAIM_NEW || b->returned >= limit / 16 || used >= b->limits.followed)
         return false;
     b->returned++;

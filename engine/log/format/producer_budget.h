@@ -31,10 +31,8 @@ struct producer_budget {
     } limits;
     struct state_budget *state; // counts the entries. The owner may set it before other threads run
     _Atomic bool is_default;    // `state` decides the limit. The owner sets it
-    // For five minutes after a start: the use below which timestamps evict none. Else 0.
+    // For five minutes after a start that has loaded entries up to near the limit: the use below which timestamps evict none. Else 0.
     _Atomic uint64_t spared;
-    // The start loaded less than three quarters of the limit. What is spared is then a follower's copy, which gives way to a client.
-    bool loaded_few;
     _Atomic uint64_t returned; // entries that returning producers have taken of their reserve
     _Atomic uint64_t used, states;
     _Atomic uint64_t squares; // the sum of each state's count, squared
@@ -79,8 +77,7 @@ bool producer_budget_evicts(const struct producer_budget *b, enum producer_evict
 // Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
 bool producer_budget_is_tight(const struct producer_budget *b);
 // Whether timestamps may begin an eviction. That is shortly before the limit, so that a replica that catches up takes no memory from other
-// state. But a restart's retries must not be stored twice: a start loads up to b->limits.followed, and b->spared protects what it has
-// loaded or then copies as a follower.
+// state. But a restart's retries must not be stored twice: a start loads up to b->limits.followed, and b->spared protects those.
 bool producer_budget_is_overfull(const struct producer_budget *b);
 // Whether the entries take more than their part, so that the idle ones should leave the memory to other state.
 bool producer_budget_borrows(const struct producer_budget *b);

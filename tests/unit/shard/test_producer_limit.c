@@ -222,25 +222,8 @@ static int replicate(struct broker *b, int topic, int64_t timestamp, bool behind
     return t_replicate(b, topic, batch, n, 5, behind);
 }
 
-// A follower that catches up after a start keeps entries with old timestamps, until a client needs the room.
-static void follow_after_start(struct broker *b)
-{
-    t_own_replicas(b);
-    open_topic(b, 0, "t");
-    replica_follow(shard_find(b->s, &b->topics[0].id, 0), 5);
-    for (int i = 0; i < LIMIT + RESERVE; i++)
-        assert_int_equal(replicate(b, 0, 1, true), 0);
-    fiber_sleep(2 * T_SECOND);
-    assert_int_equal(budget.used, LIMIT + RESERVE);
-    assert_false(producer_budget_admits(&budget, log_producers(shard_find(b->s, &b->topics[0].id, 0)->log),
-                                        CLAIM_NEW));
-    fiber_sleep(2 * T_SECOND);
-    assert_true(budget.used < LIMIT);
-}
-
 static void follow(struct broker *b)
 {
-    budget.spared = 0; // The start is more than five minutes ago.
     t_own_replicas(b);
     open_topic(b, 0, "flooded");
     open_topic(b, 1, "__consumer_offsets");
@@ -270,15 +253,6 @@ static void a_follower_waits_and_forgets_nothing_young(struct broker *b)
 }
 T_SIM(a_follower_waits_and_forgets_nothing_young, 3)
 
-static void a_copy_after_a_start_gives_way_to_clients(struct broker *b)
-{
-    b->cfg.clustered = b->cfg.journal.clustered = true;
-    boot(b);
-    t_run(b, follow_after_start);
-    assert_int_equal(t_stop(b), 0);
-}
-T_SIM(a_copy_after_a_start_gives_way_to_clients, 3)
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -289,7 +263,6 @@ int main(void)
         T_SIM_ENTRY(a_new_producers_marker_waits),
         T_SIM_ENTRY(a_roll_without_its_snapshot_forgets_no_producer),
         T_SIM_ENTRY(a_follower_waits_and_forgets_nothing_young),
-        T_SIM_ENTRY(a_copy_after_a_start_gives_way_to_clients),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
