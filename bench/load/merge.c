@@ -9,7 +9,7 @@
 
 // These may differ between generators. The start, the cluster and the payloads are compared by what they turned out to be.
 static const char OWN_KEYS[] =
-    "generator|name|brokers|threads|metrics|create|start|payload.file|payload.delimiter";
+    "generator|name|brokers|threads|metrics|pids|create|start|payload.file|payload.delimiter";
 
 // One generator's result, or the sum of several.
 struct result {

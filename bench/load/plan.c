@@ -115,8 +115,10 @@ static const struct key KEYS[] = {
     {"stamp", FLAG, AT(stamp), 0, 1, "0", NULL,
      "time and sequence inside each record, for end-to-end latency"},
     {"metrics", TEXT, AT(metrics), 0, 0, "", NULL,
-     "host:port or URL of the broker's metrics endpoint (sluice.metrics.listener): its stages beside our "
-     "view"},
+     "host:port or URL of each broker's Prometheus endpoint (sluice.metrics.listener, or Kafka's JMX "
+     "exporter), with commas: reports their CPU and memory, and the stages of a Sluice that comes first"},
+    {"pids", TEXT, AT(pids), 0, 0, "", NULL,
+     "process id of each broker on this machine, with commas: reports their CPU and memory"},
     {"from", CHOICE, AT(from), 0, 0, "latest", "latest|earliest", "where consumers begin"},
     {"fetch.min.bytes", SIZE, AT(fetch_min), 0, 1 << 30, "1", NULL, "a fetch waits for so much"},
     {"fetch.wait.ms", COUNT, AT(fetch_wait_ms), 0, 60000, "500", NULL, "but not longer"},
@@ -535,8 +537,9 @@ bool plan_is_scale_ramp(const struct plan *p)
 #define REPLAY_ONLY_KEYS "scale|speed|share|requests|anonymous.producers"
 static const char REPLAY_KEYS[] = REPLAY_ONLY_KEYS
     "|name|brokers|topic|replication|topic.config|consumers|group.protocol|commit.ms|session.ms|heartbeat.ms|"
-    "threads|inflight|request.bytes|acks|idempotence|metrics|fetch.min.bytes|fetch.wait.ms|fetch.bytes|"
-    "fetch.partition.bytes|fetch.session|verify|warmup.s|duration.s|drain.s|timeout.ms|reconnect|late.ms|"
+    "threads|inflight|request.bytes|acks|idempotence|metrics|pids|fetch.min.bytes|fetch.wait.ms|"
+    "fetch.bytes|fetch.partition.bytes|fetch.session|verify|warmup.s|duration.s|drain.s|timeout.ms|reconnect|"
+    "late.ms|"
     "ramp.p99.ms|ramp.to|seed|require";
 
 const char *plan_given_besides(const struct plan *p, const char *allowed)

@@ -41,7 +41,7 @@ struct plan {
     double ramp_p99_ms, ramp_from, ramp_to, ramp_step_s, late_ms;
     double scale, speed, share;
     int64_t requests, anonymous_producers;
-    char *payload_file, *payload_delimiter, *require, *start;
+    char *payload_file, *payload_delimiter, *require, *start, *pids;
     int64_t generators, generator;
     int64_t start_ms;  // `start` in ms of the epoch, set by the command; 0: at once
     char *set_by_mode; // the mode's name, for the summary

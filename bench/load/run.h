@@ -9,6 +9,7 @@
 
 #include "bench/load/at/effects.h"
 #include "bench/load/checks.h"
+#include "bench/load/cost/cost.h"
 #include "bench/load/cover.h"
 #include "engine/client/link.h"
 #include "bench/load/existing.h"
@@ -319,6 +320,7 @@ struct conduct {
     double ramp_best;
     uint64_t acked_all, read_all, made_all; // of the whole run
     struct scrape before, after;            // the broker's stages around the measured time
+    struct cost cost;                       // the brokers' own, over the measured time
     uint64_t unsent;     // records that were due, and found buffer.bytes used up until the end
     uint64_t unread;     // the backlog when drain.s was over
     bool unacknowledged; // records were, by then

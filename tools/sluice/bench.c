@@ -43,7 +43,7 @@ struct options {
 
 enum { OPT_KEYS = 0x100, OPT_LIST, OPT_ROUNDS, OPT_WARM, OPT_HTML, OPT_A_CONFIG, OPT_B_CONFIG };
 enum { OPT_LABEL = 0x180, OPT_A_LABEL, OPT_B_LABEL, OPT_BETWEEN, OPT_ESTIMATE, OPT_AT, OPT_TIMEOUT };
-enum { OPT_A_AT = 0x1c0, OPT_B_AT, OPT_SETTLE };
+enum { OPT_A_AT = 0x1c0, OPT_B_AT, OPT_SETTLE, OPT_A_METRICS, OPT_B_METRICS, OPT_A_PIDS, OPT_B_PIDS };
 enum { OPT_SAME_CLUSTER = 0x200, OPT_KEEP_TOPICS, OPT_FOR, OPT_FROM, OPT_RATE, OPT_NAMES, OPT_REQUIRE };
 
 static const struct argp_option OPTIONS[] = {
@@ -87,6 +87,12 @@ static const struct argp_option OPTIONS[] = {
     {"b-label", OPT_B_LABEL, "TEXT", 0, "The same for B", 1},
     {"a-config", OPT_A_CONFIG, "KEY=VALUE,...", 0, "Settings of A's topics, on top of topic.config", 1},
     {"b-config", OPT_B_CONFIG, "KEY=VALUE,...", 0, "The same for B; flush.messages=1 makes Kafka sync", 1},
+    {"a-metrics", OPT_A_METRICS, "HOST:PORT,...", 0,
+     "Prometheus endpoint of each of A's brokers, for their CPU and memory, as metrics=", 1},
+    {"b-metrics", OPT_B_METRICS, "HOST:PORT,...", 0, "The same for B", 1},
+    {"a-pids", OPT_A_PIDS, "PID,...", 0,
+     "Or the process id of each, if they run on this machine, as pids=", 1},
+    {"b-pids", OPT_B_PIDS, "PID,...", 0, "The same for B", 1},
     {"a-at", OPT_A_AT, "SECONDS[:LABEL]=COMMAND", 0, "As --at, in A's rounds only (not in the suite)", 1},
     {"b-at", OPT_B_AT, "SECONDS[:LABEL]=COMMAND", 0, "The same for B, at the same times", 1},
     {"settle", OPT_SETTLE, "SECONDS", 0,
@@ -188,6 +194,18 @@ static int take_compare_option(struct options *o, int key, const char *text)
         return snprintf(o->err, sizeof(o->err), "--rounds %s: must be a whole number from 1 to %d", text,
                         COMPARE_ROUNDS_MAX);
     return 0;
+}
+
+// The value is tried on a plan here, because a comparison only sets it once it has begun.
+static int take_cost_option(struct options *o, int key, const char *text)
+{
+    bool is_pids = key == OPT_A_PIDS || key == OPT_B_PIDS;
+    struct plan *trial = plan_new();
+    int rc = plan_set(trial, is_pids ? "pids" : "metrics", text, o->err, sizeof(o->err));
+    plan_free(trial);
+    (is_pids ? o->compare.pids : o->compare.metrics)[key == OPT_B_METRICS || key == OPT_B_PIDS] = text;
+    o->compare_options = true;
+    return rc;
 }
 
 static int take_command(struct options *o, int key, const char *text)
@@ -307,7 +325,9 @@ static error_t parse(int key, char *arg, struct argp_state *state)
         rc = take_word(o, arg);
         break;
     default:
-        return parse_record_option(&o->record, key, arg);
+        if (key < OPT_A_METRICS || key > OPT_B_PIDS)
+            return parse_record_option(&o->record, key, arg);
+        rc = take_cost_option(o, key, arg);
     }
     if (rc)
         argp_failure(state, CLI_WRONG, 0, "%s", o->err);
@@ -508,6 +528,11 @@ static const char *misplaced(const struct options *o)
         return "--estimate is an option of `sluice bench suite`";
     if (o->action == SUITE && o->clusters_n < 2 && (o->compare.labels[1] || o->compare.topic_config[1]))
         return "--b-label and --b-config need two clusters: sluice bench suite A B";
+    if (o->clusters_n < 2 && (o->compare.metrics[1] || o->compare.pids[1]))
+        return "--b-metrics and --b-pids need two clusters";
+    if (o->clusters_n == 2 && (o->plan->metrics[0] || o->plan->pids[0]))
+        return "metrics= and pids= name one cluster's brokers: use --a-metrics and --b-metrics, or --a-pids "
+               "and --b-pids";
     if (o->plan->require[0] && ((o->action != RUN && o->action != MERGE) || plan_is_scale_ramp(o->plan)))
         return "bounds apply to a single run, a replay at one scale, or `sluice bench merge`";
     if ((o->plan->start[0] || o->plan->generators > 1) && (o->action != RUN || o->recording))

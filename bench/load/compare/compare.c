@@ -32,8 +32,7 @@ static const char *unsuitable(const struct session *s, const struct plan *given)
         return "compare needs a load with producers: the modes produce, e2e, mixed or txn";
     if (!p->create)
         return "compare creates topics of its own: remove create=0";
-    return p->metrics[0] && !s->config->alone ? "metrics= names one broker, and compare has two: remove it"
-                                              : NULL;
+    return NULL;
 }
 
 static bool names_a_load(const struct plan *p)
@@ -74,6 +73,10 @@ static struct plan *plan_on(const struct contender *k, const struct plan *given)
              k->load + 1);
     SL_ASSERT(plan_set(p, "topic", k->plan ? k->plan->topic : topic, err, sizeof(err)) == 0);
     SL_ASSERT(plan_set(p, "brokers", config->brokers[k->side], err, sizeof(err)) == 0);
+    if (config->metrics[k->side])
+        SL_ASSERT(plan_set(p, "metrics", config->metrics[k->side], err, sizeof(err)) == 0);
+    if (config->pids[k->side])
+        SL_ASSERT(plan_set(p, "pids", config->pids[k->side], err, sizeof(err)) == 0);
     if (given->recorded)
         replay_size_plan(config->replay, p, 0);
     if (config->topic_config[k->side]) {

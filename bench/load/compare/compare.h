@@ -13,6 +13,7 @@ struct compare_config {
     const char *brokers[2];
     struct link_security *security[2]; // finished
     const char *topic_config[2];       // NULL, or "key=value,..." on top of the plan's topic.config
+    const char *metrics[2], *pids[2];  // NULL, or these keys of the plan for each side
     const char *labels[2];             // NULL, or what the user calls the cluster
     const char *command;               // from about_command
     uint32_t rounds;                   // up to COMPARE_ROUNDS_MAX; 0: VERDICT_ROUNDS

@@ -279,6 +279,7 @@ void compare_keep_round(struct comparison *c, uint32_t load, uint32_t side, cons
     keep_curves(s, &run->total);
     keep_flaws(s, run);
     keep_checks(s, run);
+    s->costs[s->rounds] = run->cost;
     s->unrecovered += !report_recovered(run);
     if (run->run->effects)
         keep_commands(&c->loads[load], s, run->run->effects);

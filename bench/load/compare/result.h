@@ -5,6 +5,7 @@
 
 #include "bench/load/at/effects.h"
 #include "bench/load/checks.h"
+#include "bench/load/cost/cost.h"
 #include "bench/load/existing.h"
 #include "bench/load/replay/ramp.h"
 #include "bench/load/verdict.h"
@@ -90,6 +91,7 @@ struct compare_side {
     bool throttled;                                      // in any run, also in a step of a ramp
     uint32_t unrecovered;                                // rounds: see report_recovered
     struct existing_syncs syncs;
+    struct cost costs[COMPARE_ROUNDS_MAX];       // cost_median sums them up
     bool invalid[COMPARE_ROUNDS_MAX];            // the round failed a check
     const char *why_invalid;                     // of the first such round, or NULL: see checks_reason
     char failed_check[CHECK_TEXT_MAX];           // and the message
