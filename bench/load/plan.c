@@ -97,6 +97,11 @@ static const struct key KEYS[] = {
      "share of a value, in per cent, that repeats and so compresses well"},
     {"record.bytes", TEXT, AT(record_bytes), 0, 0, "1000", NULL,
      "value size: N, N-M (uniform), or N:weight,M:weight,..."},
+    {"record.format", CHOICE, AT(record_format), 0, 0, "letters", "letters|json",
+     "generated values: random letters and a repeated phrase, as compressible says, or JSON events"},
+    {"pool", CHOICE, AT(pool), 0, 0, "auto", "0|1|auto",
+     "compress 4 MiB of records once, and send them again and again; auto: unless keys, stamp or the topic "
+     "need new records"},
     {"record.repeat", FLAG, AT(record_repeat), 0, 1, "0", NULL,
      "all generated values of one size are the same"},
     {"payload.file", TEXT, AT(payload_file), 0, 0, "", NULL,

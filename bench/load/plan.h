@@ -15,6 +15,8 @@ enum plan_acks { PLAN_ACKS_ALL, PLAN_ACKS_ONE, PLAN_ACKS_NONE };
 enum plan_spread { PLAN_ROUND_ROBIN, PLAN_STICKY, PLAN_RANDOM, PLAN_ZIPF, PLAN_UNIFORM_STICKY };
 enum plan_protocol { PLAN_CLASSIC, PLAN_CONSUMER };
 enum plan_verify { PLAN_VERIFY_NONE, PLAN_VERIFY_CRC, PLAN_VERIFY_RECORDS };
+enum plan_format { PLAN_LETTERS, PLAN_JSON };
+enum plan_pool { PLAN_POOL_OFF, PLAN_POOL_ON, PLAN_POOL_AUTO };
 enum plan_requests { PLAN_REQUESTS_RECORDED, PLAN_REQUESTS_SINGLE };
 enum { PLAN_KEYS_MAX = 96, PLAN_GENERATORS_MAX = 1000 };
 
@@ -33,7 +35,7 @@ struct plan {
     int64_t arrival, inflight, batch_bytes, request_bytes, buffer_bytes, acks, idempotence, compression,
         spread;
     double linger_ms;
-    int64_t keys, stamp, compressible, record_repeat;
+    int64_t keys, stamp, compressible, record_repeat, record_format, pool;
     int64_t fetch_min, fetch_wait_ms, fetch_bytes, fetch_partition_bytes, from, verify;
     double warmup_s, duration_s, drain_s, pause_every_s, pause_s;
     int64_t records, timeout_ms, seed;

@@ -67,6 +67,7 @@ const struct stats_counter stats_counters[] = {
     {AT(throttle_max_ms), STATS_MAX, true},
     {AT(fetch_gap), STATS_MAX, true, true},
     {AT(fetch_overdue), STATS_MAX, false, true},
+    {AT(pooled), STATS_SUM, false, true},
     {0},
 };
 SL_STATIC_ASSERT((sizeof(stats_counters) / sizeof(stats_counters[0]) - 1) * sizeof(uint64_t) ==

@@ -8,6 +8,7 @@ struct stats {
     uint64_t t; // ns: when it was taken
     // producers
     uint64_t made, acked, acked_bytes, acked_wire, requests, batches, errors;
+    uint64_t pooled;       // of `batches`, those that came from a pool (pool.h)
     uint64_t transactions; // that a replay has ended
     // a replay's postponed transactions: records that were left out, those sent after the end, and the longest delay
     uint64_t skipped, overdue, postponed_max_ns;
