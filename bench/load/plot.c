@@ -2,10 +2,13 @@
 
 #include <math.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "engine/base/must.h"
 
 enum { WIDTH = 440, HEIGHT = 240, LEFT = 48, RIGHT = 414, TOP = 10, BOTTOM = 198, DOT = 3 };
+// The same in characters, for a terminal. The ticks and the title of x take the last three lines.
+enum { TEXT_WIDTH = 84, TEXT_HEIGHT = 15, TEXT_LEFT = 8, TEXT_RIGHT = 68, TEXT_BOTTOM = TEXT_HEIGHT - 4 };
 
 struct axis {
     enum plot_scale scale;
@@ -17,6 +20,7 @@ struct canvas {
     struct sbuf *out;
     struct axis x, y;
     bool dotted[2][WIDTH / DOT][HEIGHT / DOT]; // by side
+    char (*text)[TEXT_WIDTH];                  // the lines for a terminal, or NULL for SVG
 };
 
 static bool fits(enum plot_scale scale, double value)
@@ -74,11 +78,31 @@ static double pixel(const struct axis *a, double value)
     return a->from + fmin(fmax(share, 0), 1) * (a->to - a->from);
 }
 
+static void put_text(const struct canvas *c, long line, long column, const char *text)
+{
+    for (; *text && column < TEXT_WIDTH; text++, column++)
+        if (column >= 0)
+            c->text[line][column] = *text;
+}
+
+static void text_tick(const struct canvas *c, const struct axis *a, double at, const char *text)
+{
+    long place = lround(pixel(a, at)), n = (long)strlen(text);
+    if (a == &c->x) {
+        put_text(c, TEXT_BOTTOM + 1, place, "+");
+        put_text(c, TEXT_BOTTOM + 2, place - n / 2, text);
+    } else if (c->text[place][TEXT_LEFT - 3] == ' ') {
+        put_text(c, place, TEXT_LEFT - 2 - n, text);
+    }
+}
+
 // A grid line at one value, and a text at another.
 static void tick(const struct canvas *c, const struct axis *a, double line_at, double text_at,
                  const char *text)
 {
-    if (a == &c->x)
+    if (c->text)
+        text_tick(c, a, text_at, text);
+    else if (a == &c->x)
         sbuf_printf(c->out, "<path d=\"M%.1f %dV%d\"/><text x=\"%.1f\" y=\"%d\">%s</text>", pixel(a, line_at),
                     TOP, BOTTOM, pixel(a, text_at), BOTTOM + 17, text);
     else
@@ -234,23 +258,38 @@ static void draw_events(const struct canvas *c, const struct plot *p)
     }
 }
 
-void plot_finish(struct plot *p, struct sbuf *out)
+// A vertical line from each side's result down to the axis.
+static void draw_results(const struct canvas *c, const struct plot *p)
 {
-    struct canvas c = {out,
-                       {p->x_scale, LEFT, RIGHT, INFINITY, 0},
-                       {p->y_scale, BOTTOM, TOP, p->bound > 0 ? p->bound : INFINITY, p->bound}};
+    for (const struct plot_point *at = p->points; at < p->points + p->points_n; at++)
+        if (at->result)
+            sbuf_printf(c->out, "<path class=\"drop %c\" d=\"M%.1f %.1fV%d\"/>", 'a' + at->side,
+                        pixel(&c->x, at->x), pixel(&c->y, at->y), BOTTOM);
+}
+
+static void fit_axes(struct canvas *c, const struct plot *p)
+{
     SL_ASSERT(p->points_n);
+    c->x.low = INFINITY;
+    c->y.low = p->bound > 0 ? p->bound : INFINITY;
+    c->y.high = p->bound;
     for (uint32_t i = 0; i < p->points_n; i++) {
-        c.x.low = fmin(c.x.low, p->points[i].x);
-        c.x.high = fmax(c.x.high, p->points[i].x);
-        c.y.low = fmin(c.y.low, p->points[i].low);
-        c.y.high = fmax(c.y.high, p->points[i].high);
+        c->x.low = fmin(c->x.low, p->points[i].x);
+        c->x.high = fmax(c->x.high, p->points[i].x);
+        c->y.low = fmin(c->y.low, p->points[i].low);
+        c->y.high = fmax(c->y.high, p->points[i].high);
     }
     if (p->events_n)
-        c.x.high = fmax(c.x.high, p->events[p->events_n - 1].x);
-    c.y.high *= 1.03; // keeps a level line off the frame
-    axis_round(&c.x);
-    axis_round(&c.y);
+        c->x.high = fmax(c->x.high, p->events[p->events_n - 1].x);
+    c->y.high *= 1.03; // keeps a level line off the frame
+    axis_round(&c->x);
+    axis_round(&c->y);
+}
+
+void plot_finish(struct plot *p, struct sbuf *out)
+{
+    struct canvas c = {out, {p->x_scale, LEFT, RIGHT}, {p->y_scale, BOTTOM, TOP}};
+    fit_axes(&c, p);
     sbuf_printf(out,
                 "<svg viewBox=\"0 0 %d %d\" role=\"img\" aria-label=\"%s\"><path d=\"M%d %dH%dV%dH%dZ\"/>",
                 WIDTH, HEIGHT, p->title, LEFT, TOP, RIGHT, BOTTOM, LEFT);
@@ -263,9 +302,55 @@ void plot_finish(struct plot *p, struct sbuf *out)
             "<g class=\"bound\"><path d=\"M%d %.1fH%d\"/><text x=\"%d\" y=\"%.1f\">bound: %g</text></g>\n",
             LEFT, pixel(&c.y, p->bound), RIGHT, LEFT + 5, pixel(&c.y, p->bound) - 4, p->bound);
     draw_events(&c, p);
+    draw_results(&c, p);
     draw_values(&c, p);
     if (p->lettered)
         draw_letters(&c, p);
     sbuf_puts(out, "</svg>\n");
+    free(p->points);
+}
+
+// ---- for a terminal -------------------------------------------------------------------------------------------------
+// Rounding to a line must not move a point to the other side of the bound, or onto it from above.
+static void put_point(const struct canvas *c, const struct plot *p, const struct plot_point *at)
+{
+    long line = lround(pixel(&c->y, at->y));
+    if (p->bound > 0 && at->y > p->bound)
+        line = SL_MAX(SL_MIN(line, lround(pixel(&c->y, p->bound)) - 1), 0);
+    char *cell = &c->text[line][lround(pixel(&c->x, at->x))];
+    const char *own = !p->lettered ? "*o" : at->side ? "Bb" : "Aa", *other = at->side ? "Aa#" : "Bb#";
+    if (strchr(other, *cell))
+        *cell = '#';
+    else if (*cell != own[0])
+        *cell = own[at->hollow];
+}
+
+void plot_finish_text(struct plot *p, struct sbuf *out)
+{
+    char text[TEXT_HEIGHT][TEXT_WIDTH], bound[32];
+    struct canvas c = {out, {p->x_scale, TEXT_LEFT, TEXT_RIGHT}, {p->y_scale, TEXT_BOTTOM, 0}, .text = text};
+    fit_axes(&c, p);
+    memset(text, ' ', sizeof(text));
+    memset(&text[TEXT_BOTTOM + 1][TEXT_LEFT], '-', TEXT_RIGHT - TEXT_LEFT + 1);
+    for (int line = 0; line <= TEXT_BOTTOM; line++)
+        text[line][TEXT_LEFT - 1] = '|';
+    draw_axis(&c, &c.x);
+    draw_axis(&c, &c.y);
+    put_text(&c, TEXT_BOTTOM + 3, (TEXT_LEFT + TEXT_RIGHT - (long)strlen(p->x_title)) / 2, p->x_title);
+    if (p->bound > 0) {
+        long line = lround(pixel(&c.y, p->bound));
+        memset(&text[line][TEXT_LEFT], '.', TEXT_RIGHT - TEXT_LEFT + 1);
+        snprintf(bound, sizeof(bound), "bound: %g", p->bound);
+        put_text(&c, line, TEXT_RIGHT + 2, bound);
+    }
+    for (uint32_t i = 0; i < p->points_n; i++)
+        put_point(&c, p, &p->points[i]);
+    sbuf_printf(out, "%s\n", p->title);
+    for (int line = 0; line < TEXT_HEIGHT; line++) {
+        int n = TEXT_WIDTH;
+        while (n && text[line][n - 1] == ' ')
+            n--;
+        sbuf_printf(out, "%.*s\n", n, text[line]);
+    }
     free(p->points);
 }

@@ -1,4 +1,4 @@
-// Draws the values of one or two sides as inline SVG, with axes that fit them. The page's style sheet has the colors and dashes.
+// Draws the values of one or two sides as inline SVG or as text, with axes that fit them. The page's style sheet has the colors and dashes.
 // So that color is not needed, side A has circles, B has triangles, and each can have its letter. One thread; no I/O.
 #ifndef SLUICE_BENCH_LOAD_PLOT_H
 #define SLUICE_BENCH_LOAD_PLOT_H
@@ -17,6 +17,7 @@ struct plot_point {
     double x, y;
     double low, high; // a band around y, or zeros
     bool hollow;
+    bool result; // a line joins it to the x axis
 };
 
 // A vertical line with a number.
@@ -42,5 +43,8 @@ struct plot {
 void plot_add(struct plot *p, struct plot_point point);
 // Appends the <svg> of a plot that has points, and frees them. A line gets at most two points for each pixel of its width.
 void plot_finish(struct plot *p, struct sbuf *out);
+// The same for a terminal, with only the points and the bound. A lettered plot has A and B, a and b for hollow points, and # for both
+// sides. Any other has * and o.
+void plot_finish_text(struct plot *p, struct sbuf *out);
 
 #endif

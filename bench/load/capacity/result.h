@@ -38,6 +38,7 @@ struct capacity_step {
     enum capacity_failure failure;
     bool generator; // the generator may have caused the failure, or was the limit of a step without a rate
     bool throttled; // by a quota
+    bool pooled;    // some of its batches came from the generator's pool
     struct cost cost;
 };
 

@@ -5,7 +5,7 @@
 #include <stdlib.h>
 
 #include "bench/load/at/effects.h"
-#include "bench/load/plot.h"
+#include "bench/load/compare/page.h"
 
 struct gallery {
     const struct comparison *c;
@@ -26,14 +26,8 @@ static void figure(const struct gallery *g, struct plot *p, enum compare_metric 
         free(p->points);
         return;
     }
-    p->lettered = !g->c->alone;
-    sbuf_printf(
-        g->out, "<figure><h3>%s%s</h3>\n", p->title,
-        g->c->alone
-            ? ""
-            : " <span><span class=\"key a\">&#9679; A</span> <span class=\"key b\">&#9650; B</span></span>");
-    plot_finish(p, g->out);
-    sbuf_printf(g->out, "<figcaption>%s", caption);
+    page_figure_begin(g->c, p, g->out);
+    sbuf_puts(g->out, caption);
     for (uint32_t side = 0; side < compare_sides(g->c); side++) {
         sbuf_reset(&flaws);
         compare_flaws(g->c, g->load, metric, side, &flaws);
@@ -111,21 +105,6 @@ static void over_time(const struct gallery *g, enum compare_series series, enum 
 
 #define AGAINST_LOAD "Latency p99 against load, ms"
 
-static void against_scale(const struct gallery *g)
-{
-    struct plot p = {AGAINST_LOAD, "times the recorded load", PLOT_LOG, PLOT_LOG,
-                     PLOT_BOTH,    g->c->ramps->bound_ms};
-    for (uint32_t side = 0; side < compare_sides(g->c); side++) {
-        const struct ramp *r = &g->c->ramps[side];
-        for (const struct ramp_step *s = r->steps; s < r->steps + r->steps_n; s++)
-            plot_add(&p, (struct plot_point){.side = side,
-                                             .x = s->scale,
-                                             .y = s->p99_ms,
-                                             .hollow = ramp_judge(r, s) != RAMP_HOLDS});
-    }
-    figure(g, &p, COMPARE_P99_MS, "Each point is one run. A hollow one missed the bound or fell behind.");
-}
-
 static void against_rate(const struct gallery *g)
 {
     struct plot p = {AGAINST_LOAD, "offered records/s", PLOT_LOG, PLOT_LOG, PLOT_BOTH, g->load->bound_ms};
@@ -167,10 +146,6 @@ void compare_plots(const struct comparison *c, const struct compare_load *load, 
 {
     uint32_t count = 0;
     const struct gallery g = {c, load, compare_rounds(c, load), out, from, to, &count};
-    if (compare_is_ramp(c, load)) {
-        against_scale(&g);
-        return;
-    }
     bool produced = has_series(&g, SERIES_PRODUCED),
          consumed = has_series(&g, SERIES_CONSUMED) || has_series(&g, SERIES_BACKLOG);
     against_rate(&g);

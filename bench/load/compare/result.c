@@ -6,6 +6,7 @@
 #include <time.h>
 
 #include "bench/load/about.h"
+#include "bench/load/compare/words.h"
 #include "bench/load/run.h"
 #include "engine/base/json.h"
 #include "engine/base/must.h"
@@ -57,10 +58,7 @@ static void list_keys(const struct plan *plan, struct sbuf *out)
     struct arena arena;
     char err[128];
     arena_init(&arena, 0);
-    struct plan *complete = plan_copy(plan);
-    plan_complete(complete);
-    plan_json(complete, &text);
-    plan_free(complete);
+    plan_json(plan, &text);
     const struct json *keys = json_parse(sbuf_cstr(&text), text.len, &arena, err, sizeof(err));
     for (uint32_t i = 0; keys && i < keys->items_n; i++) {
         const struct json *key = &keys->items[i];
@@ -81,8 +79,14 @@ struct compare_load *compare_new_load(struct comparison *c, const char *name, co
         name = plan->name[0] ? plan->name : plan->recorded ? "replay" : plan->set_by_mode;
     snprintf(load->name, sizeof(load->name), "%s", name ? name : "unnamed");
     describe(plan, load->description, sizeof(load->description));
+    struct plan *complete = plan_copy(plan);
+    plan_complete(complete);
+    words_load(complete, &load->words);
     if (!plan->recorded) // most keys have no effect on a replay
-        list_keys(plan, &load->keys);
+        list_keys(complete, &load->keys);
+    plan_free(complete);
+    load->rate = plan->rate;
+    load->commits = plan->committers > 0;
     load->drain_s = plan->drain_s;
     load->bound_ms = plan->ramp_p99_ms;
     return load;
@@ -198,6 +202,8 @@ static void keep_flaws(struct compare_side *side, const struct conduct *run)
         [COMPARE_UNACKNOWLEDGED] = (double)report_unacknowledged(run),
         [COMPARE_UNREAD] = (double)run->unread,
         [COMPARE_HELD_BACK] = replayed < REPLAYED_ENOUGH ? 100 * (1 - replayed) : 0,
+        [COMPARE_NOT_CARRIED] = 100 * (1 - report_carried(run)),
+        [COMPARE_NOT_READ] = 100 * (1 - report_read_share(run)),
         [COMPARE_THROTTLED] = (double)report_throttled(run),
         [COMPARE_FEW_SAMPLES] = s->ack.count < P9999_SAMPLES ? (double)s->ack.count : 0,
         [COMPARE_FEW_E2E_SAMPLES] = s->e2e.count < P9999_SAMPLES ? (double)s->e2e.count : 0,
@@ -280,6 +286,10 @@ void compare_keep_round(struct comparison *c, uint32_t load, uint32_t side, cons
     keep_flaws(s, run);
     keep_checks(s, run);
     s->costs[s->rounds] = run->cost;
+    s->batches.batches += (double)run->total.batches;
+    s->batches.pooled |= run->total.pooled > 0;
+    s->batches.records += (double)run->total.acked;
+    s->batches.wire_bytes += (double)run->total.acked_wire;
     s->unrecovered += !report_recovered(run);
     if (run->run->effects)
         keep_commands(&c->loads[load], s, run->run->effects);
@@ -301,6 +311,7 @@ void compare_free(struct comparison *c)
             sbuf_free(&load->sides[side].runs);
         }
         sbuf_free(&load->keys);
+        sbuf_free(&load->words);
         sbuf_free(&load->notes);
     }
     sbuf_free(&c->command);

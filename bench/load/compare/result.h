@@ -10,6 +10,7 @@
 #include "bench/load/replay/ramp.h"
 #include "bench/load/verdict.h"
 
+struct capacity;
 struct conduct;
 
 enum { COMPARE_ROUNDS_MAX = VERDICT_ROUNDS_MAX, COMPARE_LOADS_MAX = 16 };
@@ -45,6 +46,8 @@ enum compare_flaw {
     COMPARE_UNACKNOWLEDGED, // records
     COMPARE_UNREAD,         // records
     COMPARE_HELD_BACK,      // percent of a recording's records
+    COMPARE_NOT_CARRIED,    // percent of the offered records, by report_carried
+    COMPARE_NOT_READ,       // percent of the acknowledged ones, by report_read_share
     COMPARE_UNHEALTHY,      // 1
     COMPARE_FAULTY,         // 1
     COMPARE_THROTTLED,      // requests
@@ -82,6 +85,12 @@ struct compare_step {
 enum { COMPARE_CURVE = 38 };
 double compare_nines(uint32_t i);
 
+// The batches that a cluster acknowledged. Their bytes are as on the wire.
+struct compare_batches {
+    double batches, records, wire_bytes;
+    bool pooled; // some came from the generator's pool
+};
+
 // One load on one cluster.
 struct compare_side {
     uint32_t rounds;
@@ -91,6 +100,7 @@ struct compare_side {
     bool throttled;                                      // in any run, also in a step of a ramp
     uint32_t unrecovered;                                // rounds: see report_recovered
     struct existing_syncs syncs;
+    struct compare_batches batches;              // of all rounds
     struct cost costs[COMPARE_ROUNDS_MAX];       // cost_median sums them up
     bool invalid[COMPARE_ROUNDS_MAX];            // the round failed a check
     const char *why_invalid;                     // of the first such round, or NULL: see checks_reason
@@ -105,10 +115,12 @@ struct compare_side {
 struct compare_load {
     char name[128], purpose[256], description[384];
     struct sbuf keys;                       // all of its plan
+    struct sbuf words;                      // see words_load
     struct sbuf notes;                      // one sentence a line; a warning begins with "Warning: "
     const char *load_warning, *e2e_warning; // as a run's `warnings`
     double seconds;                         // of the longest round
-    double drain_s, bound_ms;
+    double drain_s, bound_ms, rate;         // as in its plan
+    bool commits;                           // it writes offsets, and no records
     uint32_t commands_n;
     struct compare_side sides[2];
 };
@@ -134,8 +146,9 @@ struct comparison {
     bool failed; // it ended early, or records were lost
     struct compare_load loads[COMPARE_LOADS_MAX];
     uint32_t loads_n;
-    struct sbuf notes;  // as a load's
-    struct sbuf outage; // of a single run: see report_alarms
+    struct sbuf notes;               // as a load's
+    struct sbuf outage;              // of a single run: see report_alarms
+    const struct capacity *capacity; // of a search, in place of the rounds; else NULL
     // Of a replay; else NULL or empty.
     const char *unit;      // what a scale of 1 is
     struct sbuf recording; // as `sluice bench show` prints it
@@ -174,8 +187,9 @@ struct compare_spread compare_spread_of_times(const double *values, uint32_t n);
 struct compare_figure {
     const char *name;
     struct compare_spread sides[2];
-    bool at_least[2]; // a round ended without some of the records
-    double ratio;     // of the medians, B/A; 0: none
+    bool at_least[2];  // a round ended without some of the records
+    bool incomparable; // it is a time, and a side did not carry the load
+    double ratio;      // of the medians, B/A; 0: none
     struct verdict verdict;
     char text[96]; // the verdict in words
 };
@@ -194,7 +208,7 @@ struct compare_tally {
 };
 // Of one load, or of all for NULL.
 struct compare_tally compare_tally(const struct comparison *c, const struct compare_load *load);
-// Appends a line for each load in which a side failed a check, or did not recover. A report begins with them.
+// Appends a line for each load in which a side did not carry the load, failed a check, or did not recover. A report begins with them.
 void compare_outages(const struct comparison *c, struct sbuf *out);
 // Appends the outcome of the whole comparison, with its confidence; nothing if no figure is compared.
 void compare_summary(const struct comparison *c, struct sbuf *out);
@@ -232,19 +246,22 @@ struct compare_rows {
     void (*row)(void *arg, const struct compare_row *row);
     void *arg;
 };
+// One row, and one for each line. A line that begins with "Warning: " is a COMPARE_WARNING.
+void compare_emit(const struct compare_rows *r, enum compare_kind kind, const char *label, const char *a,
+                  const char *b);
+void compare_emit_lines(const struct compare_rows *r, enum compare_kind kind, const struct sbuf *lines);
 void compare_fact_rows(const struct compare_rows *r);
 void compare_load_rows(const struct compare_rows *r, const struct compare_load *load);
-// The outcome of a search for the highest scale, which compare_load_rows has too.
-void compare_ramp_rows(const struct compare_rows *r);
 // The commands of --at, by command and side: of every round, or only of the worst. The caller frees the `*n` rows.
 struct effect_row *compare_command_rows(const struct comparison *c, const struct compare_load *load,
                                         bool every_round, uint32_t *n);
 // What goes before a figure that is a lower bound.
 #define COMPARE_AT_LEAST "at least "
-// The decimals with which a figure is shown.
-int compare_decimals(double value);
 // The outcome, and the notes on the whole.
 void compare_result_rows(const struct compare_rows *r);
+
+// Appends the rows that `rows` emits, escaped and in columns, for a terminal. It calls `rows` twice.
+void compare_print(const struct comparison *c, void (*rows)(const struct compare_rows *r), struct sbuf *out);
 
 // These append the table for a terminal, one JSON object, and a whole page without scripts that loads nothing. All escape all text.
 void compare_text(const struct comparison *c, struct sbuf *out);

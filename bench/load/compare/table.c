@@ -5,26 +5,27 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/load/capacity/result.h"
+#include "bench/load/compare/front.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
 
 static const char *const SYNC_TEXTS[] = {
     [SYNC_UNKNOWN] = "unknown", [SYNC_YES] = "yes", [SYNC_NO] = "no", [SYNC_PARTLY] = "partly"};
 
-static void emit(const struct compare_rows *r, enum compare_kind kind, const char *label, const char *a,
-                 const char *b)
+void compare_emit(const struct compare_rows *r, enum compare_kind kind, const char *label, const char *a,
+                  const char *b)
 {
     r->row(r->arg, &(struct compare_row){kind, {label, a, r->c->alone ? "" : b, "", ""}});
 }
 
-// A row of that kind, or a warning, for each line.
-static void emit_lines(const struct compare_rows *r, enum compare_kind kind, const struct sbuf *lines)
+void compare_emit_lines(const struct compare_rows *r, enum compare_kind kind, const struct sbuf *lines)
 {
     char text[1024];
     for (const char *line = sbuf_cstr(lines); *line;) {
         size_t n = strcspn(line, "\n");
         snprintf(text, sizeof(text), "%.*s", (int)n, line);
-        emit(r, strncasecmp(text, "Warning: ", 9) ? kind : COMPARE_WARNING, text, "", "");
+        compare_emit(r, strncasecmp(text, "Warning: ", 9) ? kind : COMPARE_WARNING, text, "", "");
         line += n + (line[n] == '\n');
     }
 }
@@ -35,13 +36,13 @@ static void emit_counts(const struct compare_rows *r, const char *label, uint32_
     char text[2][16];
     snprintf(text[0], sizeof(text[0]), "%u", a);
     snprintf(text[1], sizeof(text[1]), "%u", b);
-    emit(r, COMPARE_FACT, label, text[0], text[1]);
+    compare_emit(r, COMPARE_FACT, label, text[0], text[1]);
 }
 
 static void emit_if_given(const struct compare_rows *r, const char *label, const char *a, const char *b)
 {
     if (a || b)
-        emit(r, COMPARE_FACT, label, a ? a : "", b ? b : "");
+        compare_emit(r, COMPARE_FACT, label, a ? a : "", b ? b : "");
 }
 
 static const char *or_unknown(const char *text)
@@ -53,15 +54,15 @@ void compare_fact_rows(const struct compare_rows *r)
 {
     const struct compare_target *a = &r->c->targets[0], *b = &r->c->targets[1];
     emit_if_given(r, "label", a->label, b->label);
-    emit(r, COMPARE_FACT, "product", or_unknown(a->product), or_unknown(b->product));
-    emit(r, COMPARE_FACT, "address", a->address, b->address);
+    compare_emit(r, COMPARE_FACT, "product", or_unknown(a->product), or_unknown(b->product));
+    compare_emit(r, COMPARE_FACT, "address", a->address, b->address);
     emit_if_given(r, "security", a->protocol, b->protocol);
-    emit(r, COMPARE_FACT, "cluster id", or_unknown(a->cluster_id), or_unknown(b->cluster_id));
+    compare_emit(r, COMPARE_FACT, "cluster id", or_unknown(a->cluster_id), or_unknown(b->cluster_id));
     emit_counts(r, "brokers", a->brokers, b->brokers);
     emit_counts(r, "partitions", a->partitions, b->partitions);
     emit_counts(r, "replicas", a->replicas, b->replicas);
-    emit(r, COMPARE_FACT, "acks", r->c->acks, r->c->acks);
-    emit(r, COMPARE_FACT, "syncs before ack", SYNC_TEXTS[a->sync], SYNC_TEXTS[b->sync]);
+    compare_emit(r, COMPARE_FACT, "acks", r->c->acks, r->c->acks);
+    compare_emit(r, COMPARE_FACT, "syncs before ack", SYNC_TEXTS[a->sync], SYNC_TEXTS[b->sync]);
     // One setting a row keeps the columns narrow.
     const char *label = "topic settings";
     for (const char *rest[2] = {a->settings, b->settings}; *rest[0] || *rest[1]; label = "") {
@@ -71,19 +72,14 @@ void compare_fact_rows(const struct compare_rows *r)
             snprintf(setting[side], sizeof(setting[side]), "%.*s", (int)n, rest[side]);
             rest[side] += n + (rest[side][n] == ',');
         }
-        emit(r, COMPARE_FACT, label, setting[0], setting[1]);
+        compare_emit(r, COMPARE_FACT, label, setting[0], setting[1]);
     }
 }
 
 // ---- a load ---------------------------------------------------------------------------------------------------------
-int compare_decimals(double value)
-{
-    return value >= 100 ? 0 : value >= 10 ? 1 : value >= 1 ? 2 : 3;
-}
-
 static void spread_text(struct compare_spread s, uint32_t rounds, struct sbuf *out)
 {
-    int digits = compare_decimals(s.median);
+    int digits = words_decimals(s.median);
     if (s.high <= 0)
         sbuf_puts(out, "none");
     else if (rounds == 1)
@@ -112,7 +108,7 @@ static void emit_figure(const struct compare_rows *r, const struct compare_load 
                                          {sbuf_cstr(&flaws[0]), sbuf_cstr(&flaws[1])},
                                          f.verdict});
     compare_warnings(r->c, load, metric, &warnings);
-    emit_lines(r, COMPARE_WARNING, &warnings);
+    compare_emit_lines(r, COMPARE_WARNING, &warnings);
     sbuf_free(&warnings);
     for (int side = 0; side < 2; side++) {
         sbuf_free(&text[side]);
@@ -120,22 +116,15 @@ static void emit_figure(const struct compare_rows *r, const struct compare_load 
     }
 }
 
-// The scale or the rate of a side's step; infinite after its last.
-static double step_load(const struct comparison *c, const struct compare_load *load, int side, uint32_t i)
+// The rate of a side's step; infinite after its last.
+static double step_load(const struct compare_load *load, int side, uint32_t i)
 {
-    if (compare_is_ramp(c, load))
-        return i < c->ramps[side].steps_n ? c->ramps[side].steps[i].scale : INFINITY;
     return i < load->sides[side].steps_n ? load->sides[side].steps[i].rate : INFINITY;
 }
 
 // Returns the step's p99.
-static double step_text(const struct comparison *c, const struct compare_load *load, int side, uint32_t i,
-                        struct sbuf *out)
+static double step_text(const struct compare_load *load, int side, uint32_t i, struct sbuf *out)
 {
-    if (compare_is_ramp(c, load)) {
-        ramp_step_text(&c->ramps[side], &c->ramps[side].steps[i], out);
-        return c->ramps[side].steps[i].p99_ms;
-    }
     const struct compare_step *step = &load->sides[side].steps[i];
     struct compare_spread p99 = compare_spread_of_times(step->p99_ms, step->runs);
     spread_text(p99, step->runs, out);
@@ -145,23 +134,21 @@ static double step_text(const struct comparison *c, const struct compare_load *l
     return p99.median;
 }
 
-// One row for each scale or rate that a side has run.
+// One row for each rate that a side has run.
 static void emit_steps(const struct compare_rows *r, const struct compare_load *load)
 {
     struct sbuf text[2] = {0};
     for (uint32_t at[2] = {0, 0};;) {
-        double lowest = fmin(step_load(r->c, load, 0, at[0]), step_load(r->c, load, 1, at[1])),
-               p99[2] = {0, 0};
+        double lowest = fmin(step_load(load, 0, at[0]), step_load(load, 1, at[1])), p99[2] = {0, 0};
         char label[64], ratio[32] = "";
         if (isinf(lowest))
             break;
         for (int side = 0; side < 2; side++) {
             sbuf_reset(&text[side]);
-            if (step_load(r->c, load, side, at[side]) <= lowest)
-                p99[side] = step_text(r->c, load, side, at[side]++, &text[side]);
+            if (step_load(load, side, at[side]) <= lowest)
+                p99[side] = step_text(load, side, at[side]++, &text[side]);
         }
-        snprintf(label, sizeof(label), r->c->ramps ? "p99 ms at %g times" : "p99 ms at %.0f records/s",
-                 lowest);
+        snprintf(label, sizeof(label), "p99 ms at %.0f records/s", lowest);
         if (p99[0] > 0 && p99[1] > 0)
             snprintf(ratio, sizeof(ratio), "%.2f", p99[1] / p99[0]);
         r->row(r->arg, &(struct compare_row){COMPARE_FIGURE,
@@ -171,24 +158,6 @@ static void emit_steps(const struct compare_rows *r, const struct compare_load *
     sbuf_free(&text[1]);
 }
 
-static void ramp_notes(const struct comparison *c, struct sbuf *out)
-{
-    for (uint32_t side = 0; side < compare_sides(c) && !c->failed; side++) {
-        ramp_sentence(&c->ramps[side], c->alone ? "The cluster" : side ? "B" : "A", c->unit, out);
-        sbuf_putc(out, '\n');
-    }
-    sbuf_printf(out, "Warning: each step ran once, so the search gives an estimate%s.\n",
-                c->alone ? "" : " and names no winner");
-}
-
-void compare_ramp_rows(const struct compare_rows *r)
-{
-    struct sbuf notes = {0};
-    ramp_notes(r->c, &notes);
-    emit_lines(r, COMPARE_NOTE, &notes);
-    sbuf_free(&notes);
-}
-
 void compare_load_rows(const struct compare_rows *r, const struct compare_load *load)
 {
     struct sbuf notes = {0};
@@ -196,13 +165,12 @@ void compare_load_rows(const struct compare_rows *r, const struct compare_load *
     for (enum compare_metric metric = 0; metric < COMPARE_METRICS; metric++)
         emit_figure(r, load, metric);
     emit_steps(r, load);
-    if (compare_is_ramp(r->c, load))
-        ramp_notes(r->c, &notes);
+    front_load_usage_rows(r, load);
     sbuf_puts(&notes, sbuf_cstr(&load->notes));
     if (rounds > 1)
         sbuf_printf(&notes, "Medians of %u%s rounds (lowest-highest).\n", rounds,
                     r->c->alone ? "" : " alternating");
-    emit_lines(r, COMPARE_NOTE, &notes);
+    compare_emit_lines(r, COMPARE_NOTE, &notes);
     sbuf_free(&notes);
 }
 
@@ -210,10 +178,10 @@ void compare_result_rows(const struct compare_rows *r)
 {
     struct sbuf text = {0};
     compare_summary(r->c, &text);
-    emit_lines(r, COMPARE_RESULT, &text);
+    compare_emit_lines(r, COMPARE_RESULT, &text);
     sbuf_reset(&text);
     compare_notes(r->c, &text);
-    emit_lines(r, COMPARE_NOTE, &text);
+    compare_emit_lines(r, COMPARE_NOTE, &text);
     sbuf_free(&text);
 }
 
@@ -305,36 +273,49 @@ static void print_commands(const struct comparison *c, const struct compare_load
     free(rows);
 }
 
-static void print_all(const struct comparison *c, struct layout *l)
+void compare_print(const struct comparison *c, void (*rows)(const struct compare_rows *r), struct sbuf *out)
 {
-    const struct compare_rows r = {c, print_row, l};
-    struct sbuf outages = {0};
+    struct sbuf scratch = {0};
+    struct layout l = {.out = &scratch};
+    const struct compare_rows r = {c, print_row, &l};
+    rows(&r);
+    sbuf_free(&scratch);
+    l.out = out;
+    rows(&r);
+}
+
+static void all_rows(const struct compare_rows *r)
+{
+    const struct comparison *c = r->c;
+    struct sbuf *out = ((struct layout *)r->arg)->out, outages = {0};
     compare_outages(c, &outages);
-    emit_lines(&r, COMPARE_RESULT, &outages);
-    sbuf_puts(l->out, outages.len ? "\n" : "");
+    compare_emit_lines(r, COMPARE_RESULT, &outages);
+    sbuf_puts(out, outages.len ? "\n" : "");
     sbuf_free(&outages);
+    size_t before = out->len;
+    front_sentence_rows(r);
+    sbuf_puts(out, out->len > before ? "\n" : "");
     if (!c->alone)
-        print_row(l, &(struct compare_row){COMPARE_FACT, {"", "A", "B", "B/A", ""}});
-    compare_fact_rows(&r);
-    sbuf_putc(l->out, '\n');
+        r->row(r->arg, &(struct compare_row){COMPARE_FACT, {"", "A", "B", "B/A", ""}});
+    compare_fact_rows(r);
+    sbuf_putc(out, '\n');
     for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++) {
         if (!compare_is_measured(c, load))
             continue;
-        emit(&r, COMPARE_SECTION, load->name, load->description, "");
-        compare_load_rows(&r, load);
+        compare_emit(r, COMPARE_SECTION, load->name, load->description, "");
+        front_load_rows(r, load);
+        compare_load_rows(r, load);
         if (load->commands_n)
-            print_commands(c, load, l->out);
-        sbuf_putc(l->out, '\n');
+            print_commands(c, load, out);
+        sbuf_putc(out, '\n');
     }
-    compare_result_rows(&r);
+    compare_result_rows(r);
 }
 
 void compare_text(const struct comparison *c, struct sbuf *out)
 {
-    struct sbuf scratch = {0};
-    struct layout l = {.out = &scratch};
-    print_all(c, &l);
-    sbuf_free(&scratch);
-    l.out = out;
-    print_all(c, &l);
+    if (c->capacity)
+        capacity_text(c->capacity, out);
+    else
+        compare_print(c, all_rows, out);
 }

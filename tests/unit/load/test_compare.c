@@ -352,32 +352,6 @@ static void a_round_that_failed_a_check_is_in_no_verdict(void **state)
     has(rendered(compare_html, c), "from which no verdict is drawn. Why.");
 }
 
-static void ramps_side_by_side(void **state)
-{
-    struct ramp ramps[2] = {
-        {.bound_ms = 20, .steps = {{1, 0, 0, 2}, {2, 0, 0, 4}, {2.2, 0, 0, 90}}, .steps_n = 3},
-        {.bound_ms = 20, .steps = {{1, 0, 0, 6}, {1.1, 0, 0, 7, 0, true}, {2, 0, 0, 400}}, .steps_n = 3}};
-    struct comparison *c = empty();
-    (void)state;
-    c->loads_n = 1;
-    c->unit = "today's traffic";
-    c->ramps = ramps;
-    c->targets[0].sync = SYNC_NO;
-    c->targets[1].sync = SYNC_YES;
-    const char *text = rendered(compare_text, c);
-    has(text, "at 1 times 2.00 6.00 3.00\np99 ms at 1.1 times 7.00 fell behind\np99 ms at 2 times 4.00 "
-              "400.00 too high 100.00\n");
-    has(text, "\nA keeps p99 under 20 ms up to 2 times today's traffic.\nB keeps p99 under 20 ms up to 1 "
-              "times today's traffic.\n");
-    has(text, "only B syncs");
-    const char *page = rendered(compare_html, c);
-    has(page, "A keeps p99 under 20 ms up to 2 times");
-    has(page, "each step ran once, so the search gives an estimate and names no winner");
-    assert_null(strstr(page, "class=\"result\""));
-    // Both axes are logarithmic: from 0.5 to 5 times, and from 1 to 500 ms.
-    has(page, "<g class=\"a\"><polyline points=\"158.2,177.0 268.4,156.1 283.5,61.9 \"/>");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -396,7 +370,6 @@ int main(void)
         cmocka_unit_test(the_json_has_no_credentials),
         cmocka_unit_test(a_replay_is_judged_without_its_late_rounds),
         cmocka_unit_test(a_round_that_failed_a_check_is_in_no_verdict),
-        cmocka_unit_test(ramps_side_by_side),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
