@@ -224,22 +224,27 @@ static void batch_row(const struct compare_rows *r, const struct compare_batches
                         words_count(round(10 * b[side].records / n) / 10, "record").text);
     }
     emit_cells(r, "mean batch received", cells);
-    if (!r->c->alone)
-        compare_emit(r, COMPARE_NOTE,
-                     b[0].pooled && b[1].pooled ? "Both sides get the same bytes, from one pool of batches. "
-                                                  "A slower side can get larger ones."
-                                                : "Both sides get the same bytes, apart from time stamps. A "
-                                                  "slower side can get larger batches.",
-                     "", "");
 }
 
-static void cost_notes(const struct compare_rows *r, const struct cost costs[2], bool advise)
+static void same_bytes_row(const struct compare_rows *r, const struct compare_batches b[2])
+{
+    struct sbuf text = {0};
+    if (r->c->alone || b[0].wire_bytes + b[1].wire_bytes <= 0)
+        return;
+    sbuf_printf(&text, "Both sides get the same bytes, %s. A slower side can get larger batches.",
+                b[0].pooled && b[1].pooled ? "from one pool of compressed records"
+                                           : "apart from time stamps");
+    compare_emit_lines(r, COMPARE_NOTE, &text);
+    sbuf_free(&text);
+}
+
+static void cost_notes(const struct compare_rows *r, const struct cost costs[2], bool first)
 {
     const struct comparison *c = r->c;
     bool none = costs[0].state == COST_NOT_ASKED && costs[!c->alone].state == COST_NOT_ASKED;
     struct sbuf text = {0};
     for (uint32_t side = 0; side < compare_sides(c); side++) {
-        if (none ? advise && !side : costs[side].state != COST_KNOWN) {
+        if (none ? first && !side : costs[side].state != COST_KNOWN) {
             sbuf_printf(&text, "The cost%s%s is ", none ? "" : " of ", none ? "" : front_letter(c, side));
             cost_text(&costs[side], !c->alone, &text);
             sbuf_puts(&text, text_ends_with(sbuf_cstr(&text), ".") ? "\n" : ".\n");
@@ -261,7 +266,7 @@ void front_limit_row(const struct compare_rows *r, uint32_t side, const char *wh
 }
 
 void front_usage_rows(const struct compare_rows *r, const struct compare_batches batches[2],
-                      const struct cost costs[2], bool advise)
+                      const struct cost costs[2], bool first)
 {
     batch_row(r, batches);
     for (enum cost_figure figure = 0; figure <= COST_MEMORY_MB; figure++) { // front_limit_row has the shares.
@@ -272,7 +277,9 @@ void front_usage_rows(const struct compare_rows *r, const struct compare_batches
             cost_figure_text(&costs[side], figure, &cells[side]);
         emit_cells(r, cost_figure_name(figure), cells);
     }
-    cost_notes(r, costs, advise);
+    if (first)
+        same_bytes_row(r, batches);
+    cost_notes(r, costs, first);
 }
 
 void front_load_usage_rows(const struct compare_rows *r, const struct compare_load *load)
@@ -281,12 +288,15 @@ void front_load_usage_rows(const struct compare_rows *r, const struct compare_lo
     const struct compare_side *s = load->sides;
     uint32_t rounds = compare_rounds(r->c, load);
     const struct cost costs[2] = {cost_median(s[0].costs, rounds), cost_median(s[1].costs, rounds)};
+    uint32_t n = front_measured_loads(r->c, loads);
+    char when[sizeof(load->name) + 16] = "";
     if (!rounds)
         return;
-    front_usage_rows(r, (struct compare_batches[]){s[0].batches, s[1].batches}, costs,
-                     front_measured_loads(r->c, loads) && loads[0] == load);
+    if (n > 1)
+        snprintf(when, sizeof(when), " in the load %s", load->name);
+    front_usage_rows(r, (struct compare_batches[]){s[0].batches, s[1].batches}, costs, n && loads[0] == load);
     for (uint32_t side = 0; side < compare_sides(r->c); side++)
-        front_limit_row(r, side, "", &costs[side]);
+        front_limit_row(r, side, when, &costs[side]);
 }
 
 void front_load_rows(const struct compare_rows *r, const struct compare_load *load)

@@ -30,12 +30,13 @@ const struct front_rate *front_rate_of(const struct comparison *c, const struct 
 void front_sentence_rows(const struct compare_rows *r);
 // Each side's product, its brokers, and what an acknowledgement guarantees.
 void front_guarantee_rows(const struct compare_rows *r);
-// The batches that each side received, and what its brokers used. `advise`: if nobody asked for the cost, a note says how to get it.
+// The batches that each side received, and what its brokers used. Only the `first` load of a report gets the notes that
+// hold for all: that both sides get the same bytes, and how to get a cost that nobody asked for.
 void front_usage_rows(const struct compare_rows *r, const struct compare_batches batches[2],
-                      const struct cost costs[2], bool advise);
+                      const struct cost costs[2], bool first);
 // A note on what ran out, if the cost says. `when` is empty, or such as " at 100 records/s".
 void front_limit_row(const struct compare_rows *r, uint32_t side, const char *when, const struct cost *cost);
-// Both for all rounds of a load. Only the first load advises.
+// Both for all rounds of a load.
 void front_load_usage_rows(const struct compare_rows *r, const struct compare_load *load);
 // The whole load: a COMPARE_SECTION for each line of its `words`.
 void front_load_rows(const struct compare_rows *r, const struct compare_load *load);

@@ -127,7 +127,19 @@ static uint32_t glance(struct page *p, const struct compare_load *first, const s
     return first == last ? GLANCE_PLOTS : 0;
 }
 
-// The loads stand side by side, each with what it cost.
+static void only_facts(void *arg, const struct compare_row *row)
+{
+    if (row->kind == COMPARE_FACT)
+        page_table_row(arg, row);
+}
+
+static void only_notes(void *arg, const struct compare_row *row)
+{
+    if (row->kind != COMPARE_FACT)
+        page_paragraph(arg, row);
+}
+
+// The loads stand side by side, each with what it cost. Their notes need the whole width.
 static void load_columns(struct page *p, const struct compare_load **loads, uint32_t n)
 {
     sbuf_puts(p->out, "<div class=\"columns\">\n");
@@ -136,10 +148,13 @@ static void load_columns(struct page *p, const struct compare_load **loads, uint
         page_load_words(p, loads[i]);
         sbuf_puts(p->out, n == 1 ? "</div><div>" : "");
         page_table_begin(p, false);
-        front_load_usage_rows(&(struct compare_rows){p->c, page_table_row, p}, loads[i]);
-        sbuf_puts(p->out, "</tbody></table></div>\n");
+        front_load_usage_rows(&(struct compare_rows){p->c, only_facts, p}, loads[i]);
+        page_table_end(p);
+        sbuf_puts(p->out, "</div>\n");
     }
     sbuf_puts(p->out, "</div>\n");
+    for (uint32_t i = 0; i < n; i++)
+        front_load_usage_rows(&(struct compare_rows){p->c, only_notes, p}, loads[i]);
 }
 
 // Returns as glance.

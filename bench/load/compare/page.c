@@ -7,6 +7,8 @@
 
 // The first page has room for so many bytes of warnings, and each costs its margins too.
 enum { WARNINGS_ROOM = 800, WARNING_SPACING = 100 };
+// Outages and the command are never left out. From so many bytes of them on, the first page prints smaller.
+enum { CROWDED = 500 };
 
 static const char HEAD[] =
     "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"/>\n"
@@ -60,14 +62,16 @@ static const char FIRST_PAGE[] =
     ".first .result{font-size:1.2em;line-height:1.35}.first h2{font-size:1.05em;margin:.7em 0 .2em}\n"
     ".first td,.first th{padding:.15em .8em .15em 0}.first table{margin:.5em 0}dl{margin:.4em 0}\n"
     ".columns{display:grid;grid-template-columns:1fr 1fr;gap:0 2em}.columns>div{min-width:0}\n"
+    ".columns .facts{table-layout:auto}.columns tbody th{white-space:nowrap}\n"
     ".origin{font-size:.85em;margin-top:1em}.rest{margin-top:3em;border-top:2px solid var(--line)}\n"
     ".lead{max-width:46em;margin:.8em auto}.lead svg{font-size:9.5px}\n"
-    ".part,.typical{font-weight:700}.first td.part{padding-top:.7em}.first td.note{color:var(--dim)}\n"
+    ".part,.typical{font-weight:700}.first td.part{padding-top:.7em}.first .note{color:var(--dim)}\n"
     ".steps td,.steps th{text-align:right;padding:.1em .8em .1em 0}\n"
     ".steps tr>:first-child,.steps tr>:last-child{text-align:left}\n"
     ".drop{stroke:currentColor;stroke-dasharray:1 2}.lead polyline{stroke-width:1.2}\n"
     "@media screen and (max-width:720px){.columns{display:block}.lead svg{font-size:14px}}\n"
-    "@page{margin:12mm}@media print{body{font-size:11px;line-height:1.35;margin:0;padding:0}\n"
+    "@page{margin:12mm}@media print{body{font:11.5px/1.3 Arial,Helvetica,sans-serif;margin:0;padding:0}\n"
+    ".first.crowded{font-size:9.5px}.crowded .plots,.crowded .lead{width:85%}p{margin:.3em 0}\n"
     "*{print-color-adjust:exact;-webkit-print-color-adjust:exact}a{text-decoration:none}\n"
     ".rest{break-before:page;margin:0;border:0}tr{break-inside:avoid}h2{break-after:avoid}\n"
     ".plots{grid-template-columns:repeat(3,1fr);margin:.6em 0}.plots svg{font-size:17px}\n"
@@ -225,12 +229,13 @@ void page_figure_begin(const struct comparison *c, struct plot *plot, struct sbu
 }
 
 // ---- sections -------------------------------------------------------------------------------------------------------
-static void heading(const struct comparison *c, struct sbuf *out)
+static void heading(const struct comparison *c, bool crowded, struct sbuf *out)
 {
     const char *a = name_of(&c->targets[0]), *b = c->alone ? "" : name_of(&c->targets[1]);
     page_element(out, "<title>", c->title, ": ");
     page_element(out, "", a, c->alone ? "" : " and ");
-    page_element(out, "", b, "</title></head><body>\n<section class=\"first\">\n");
+    page_element(out, "", b, "</title></head><body>\n");
+    sbuf_printf(out, "<section class=\"first%s\">\n", crowded ? " crowded" : "");
     page_element(out, "<p class=\"dim\">", c->title, ", ");
     page_element(out, "", c->date, "</p>\n");
     if (c->alone) {
@@ -254,8 +259,8 @@ void page_begin(struct page *p)
     struct sbuf outages = {0};
     sbuf_puts(p->out, HEAD);
     sbuf_puts(p->out, FIRST_PAGE);
-    heading(p->c, p->out);
     compare_outages(p->c, &outages);
+    heading(p->c, outages.len + p->c->command.len > CROWDED, p->out);
     page_block(p->out, "<p class=\"warning outage\">", sbuf_cstr(&outages), "</p>\n");
     p->room = WARNINGS_ROOM - SL_MIN(outages.len, (size_t)WARNINGS_ROOM - 1);
     sbuf_free(&outages);

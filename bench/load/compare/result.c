@@ -10,6 +10,7 @@
 #include "bench/load/run.h"
 #include "engine/base/json.h"
 #include "engine/base/must.h"
+#include "engine/batch/batch.h"
 
 enum { P9999_SAMPLES = 10000 };
 
@@ -45,6 +46,10 @@ static void describe(const struct plan *p, char *out, size_t cap)
                     p->payload_file[0] ? "payload.file" : "record.bytes",
                     p->payload_file[0] ? p->payload_file : p->record_bytes, (long long)p->batch_bytes,
                     p->linger_ms);
+    if (!p->recorded && strcmp(p->key_bytes, "0") != 0)
+        sbuf_printf(&text, " key.bytes=%.30s", p->key_bytes);
+    if (!p->recorded && p->compression)
+        sbuf_printf(&text, " compression=%s", batch_codec_name((unsigned)p->compression));
     for (size_t i = 0; i < SL_ARRAY_LEN(keys) && !p->recorded; i++)
         if (keys[i].value > 0)
             sbuf_printf(&text, " %s=%.12g", keys[i].key, keys[i].value);
@@ -78,9 +83,9 @@ struct compare_load *compare_new_load(struct comparison *c, const char *name, co
     if (!name)
         name = plan->name[0] ? plan->name : plan->recorded ? "replay" : plan->set_by_mode;
     snprintf(load->name, sizeof(load->name), "%s", name ? name : "unnamed");
-    describe(plan, load->description, sizeof(load->description));
     struct plan *complete = plan_copy(plan);
     plan_complete(complete);
+    describe(complete, load->description, sizeof(load->description));
     words_load(complete, &load->words);
     if (!plan->recorded) // most keys have no effect on a replay
         list_keys(complete, &load->keys);
