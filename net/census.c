@@ -60,8 +60,13 @@ static void count_topic(struct req *r)
                                                   .client = r->client_id,
                                                   .topic = m->topic,
                                                   .bytes_in = m->in,
-                                                  .bytes_out = m->out});
+                                                  .bytes_out = m->out,
+                                                  .batches = m->batches,
+                                                  .records = m->records});
     m->in = m->out = 0;
+    m->all_batches += m->batches;
+    m->all_records += m->records;
+    m->batches = m->records = 0;
 }
 
 void census_records(struct req *r, const struct sl_uuid *topic, int32_t partition, uint32_t in, uint32_t out)
@@ -80,6 +85,12 @@ void census_records(struct req *r, const struct sl_uuid *topic, int32_t partitio
     }
 }
 
+void census_batch(struct req *r, uint32_t records)
+{
+    r->moved.batches++;
+    r->moved.records += records;
+}
+
 void census_finished(struct req *r)
 {
     if (!is_client_traffic(r))
@@ -89,7 +100,9 @@ void census_finished(struct req *r)
                           &(struct traffic_row){.user = kp_str_of(r->conn->user),
                                                 .client = r->client_id,
                                                 .bytes_in = r->frame_len,
-                                                .bytes_out = r->answer ? r->answer->bytes : 0});
+                                                .bytes_out = r->answer ? r->answer->bytes : 0,
+                                                .batches = r->moved.all_batches,
+                                                .records = r->moved.all_records});
 }
 
 static bool starts_with(const char *text, const char *prefix)

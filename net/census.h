@@ -30,12 +30,14 @@ struct census_row {
 // What a request has moved.
 struct census_moved {
     struct sl_uuid topic; // of its latest partitions, whose bytes are not counted yet
-    uint64_t in, out;
+    uint32_t in, out;
+    uint32_t batches, records;         // that those partitions have accepted
+    uint32_t all_batches, all_records; // and all of its partitions
     // The partition that names it among the slow requests: the last to be replicated, else the largest. Without one the id is zero.
     struct sl_uuid main_topic;
     int32_t main_partition;
-    uint32_t main_bytes;
-    bool awaited;     // it waited for followers,
+    uint32_t main_bytes : 31;
+    bool awaited : 1; // it waited for followers,
     int32_t follower; // of which this broker was the last; -1: unknown
 };
 
@@ -47,6 +49,8 @@ void census_copy_client(struct req *r);
 void census_request(const struct req *r);
 // A request has brought or will return so many bytes of a partition's records. Call it in the turn of the response.
 void census_records(struct req *r, const struct sl_uuid *topic, int32_t partition, uint32_t in, uint32_t out);
+// Right after census_records: those bytes were a batch of so many records, and the partition has accepted it.
+void census_batch(struct req *r, uint32_t records);
 // A request is done, and still has its client id.
 void census_finished(struct req *r);
 void census_closed(struct conn *c);

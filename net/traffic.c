@@ -1,5 +1,5 @@
-// Each table is set-associative, and identifies a row by a 64-bit hash of its names. A hit touches the keys of one set and one
-// counter, 64 bytes each.
+// Each table is set-associative, and identifies a row by a 64-bit hash of its names. A hit touches the 64 bytes of one set's keys, and one
+// counter.
 //
 // A full set evicts its lightest row, and the new row inherits that weight (the Space-Saving algorithm). So a row with more than
 // an eighth of its set's weight stays. Inherited weight is never reported: no row is too high, and a table's sum is exact.
@@ -14,7 +14,7 @@ enum { REQUEST_WEIGHT = 1024 }; // in bytes, so that a storm of empty requests s
 // In each pair, [0] is for `period` and [1] for the period before.
 struct counter {
     uint64_t in[2], out[2], inherited[2];
-    uint32_t requests[2];
+    uint32_t requests[2], batches[2], records[2];
     uint32_t period;
     uint32_t last_request; // a request counts once, however often it names a topic
 };
@@ -75,6 +75,8 @@ static void age(struct counter *c, uint32_t period)
                           .out[1] = last.out[0],
                           .inherited[1] = last.inherited[0],
                           .requests[1] = last.requests[0],
+                          .batches[1] = last.batches[0],
+                          .records[1] = last.records[0],
                           .period = period,
                           .last_request = c->last_request};
 }
@@ -98,6 +100,8 @@ static uint32_t evict(struct set *s, struct counter *evicted, uint32_t period)
         evicted->in[i] += lightest->in[i];
         evicted->out[i] += lightest->out[i];
         evicted->requests[i] += lightest->requests[i];
+        evicted->batches[i] += lightest->batches[i];
+        evicted->records[i] += lightest->records[i];
     }
     *lightest = (struct counter){.inherited = {weight(lightest, 0), weight(lightest, 1)}, .period = period};
     return (uint32_t)(lightest - s->counters);
@@ -141,6 +145,8 @@ static void add(struct traffic *t, enum traffic_by by, uint64_t hash, uint32_t p
     age(c, period);
     c->in[0] += what->bytes_in;
     c->out[0] += what->bytes_out;
+    c->batches[0] += (uint32_t)what->batches;
+    c->records[0] += (uint32_t)what->records;
     c->requests[0] += c->last_request != t->request;
     c->last_request = t->request;
 }
@@ -168,7 +174,9 @@ static struct traffic_row unnamed_row(struct counter c, uint64_t now)
                                 .client = KP_STR_NULL,
                                 .bytes_in = c.in[0] + c.in[1],
                                 .bytes_out = c.out[0] + c.out[1],
-                                .requests = (uint64_t)c.requests[0] + c.requests[1]};
+                                .requests = (uint64_t)c.requests[0] + c.requests[1],
+                                .batches = (uint64_t)c.batches[0] + c.batches[1],
+                                .records = (uint64_t)c.records[0] + c.records[1]};
 }
 
 void traffic_each(const struct traffic *t, enum traffic_by by, uint64_t now,

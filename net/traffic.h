@@ -1,4 +1,4 @@
-// Bytes and requests of the last seconds by user, client and topic, in tables of a fixed size (docs/internals/activity.md).
+// Bytes, requests and batches of the last seconds by user, client and topic, in tables of a fixed size (docs/internals/activity.md).
 // Each net service has its own, and only its thread uses them. Counting takes no lock and allocates nothing.
 #ifndef SLUICE_NET_TRAFFIC_H
 #define SLUICE_NET_TRAFFIC_H
@@ -16,9 +16,10 @@ struct traffic_row {
     struct kp_str user, client;
     struct sl_uuid topic;
     uint64_t bytes_in, bytes_out, requests;
+    uint64_t batches, records; // that were produced and accepted
 };
 
-// Takes at most a tenth of `request_memory` bytes, but at least 22 KiB and at most 2.7 MiB. Never NULL.
+// Takes at most a tenth of `request_memory` bytes, but at least 23 KiB and at most 2.8 MiB. Never NULL.
 struct traffic *traffic_table_create(uint64_t request_memory, uint64_t seed);
 void traffic_destroy(struct traffic *t);
 // The most rows that traffic_each reports.

@@ -10,7 +10,7 @@ static const struct metric_info rows[METRIC_COUNT] = {
 #undef METRIC_ROW_
 };
 
-static const char *const kind_names[] = {"counter", "gauge", "histogram", "gauge"};
+static const char *const kind_names[] = {"counter", "gauge", "histogram", "gauge", "gauge"};
 
 const struct metric_info *metric_describe(enum metric_id id)
 {
@@ -63,6 +63,18 @@ uint64_t metrics_value(const struct metrics *m, enum metric_id id)
     for (uint32_t i = 0; i < METRIC_BUCKETS; i++)
         count += __atomic_load_n(&m->words[info->at + i], __ATOMIC_RELAXED);
     return count;
+}
+
+int64_t metrics_reading(const struct metrics *m, enum metric_id id)
+{
+    int64_t v = (int64_t)metrics_value(m, id);
+    if (rows[id].kind == METRIC_OPTIONAL)
+        return v - 1;
+    /* These are sums, to which a disk without a limit adds nothing. */
+    if (id == METRIC_DISK_LIMIT_BYTES || id == METRIC_DISK_LIMIT_REQUESTS)
+        return v > 0 ? v : -1;
+    /* One reactor may add to a gauge what another takes off, and a snapshot can see the second without the first. */
+    return rows[id].kind == METRIC_GAUGE && v < 0 ? 0 : v;
 }
 
 uint64_t metrics_hist_sum(const struct metrics *m, enum metric_id id)
@@ -128,12 +140,6 @@ static void metrics_print_hist(const struct metric_info *info, const uint64_t *w
                 (unsigned long long)seen);
 }
 
-/* One reactor may add to a gauge what another takes off, and a snapshot can see the second without the first. */
-static uint64_t metrics_shown(const struct metric_info *info, uint64_t v)
-{
-    return info->kind == METRIC_GAUGE && (int64_t)v < 0 ? 0 : v;
-}
-
 /* Rows that differ only in labels share one head. */
 static bool metrics_same_name(size_t i)
 {
@@ -158,6 +164,7 @@ int metrics_print_reactors(const struct metrics *m, const struct metrics *each, 
     for (size_t i = 0; i < METRIC_COUNT; i++) {
         const struct metric_info *info = &rows[i];
         const uint64_t *w = &m->words[info->at];
+        int64_t reading = metrics_reading(m, (enum metric_id)i);
         if (!metrics_same_name(i))
             sbuf_printf(out, "# HELP %s %.*s.\n# TYPE %s %s\n", info->name, metrics_help_length(i),
                         info->prose, info->name, kind_names[info->kind]);
@@ -171,9 +178,9 @@ int metrics_print_reactors(const struct metrics *m, const struct metrics *each, 
             for (uint32_t r = 0; r < n; r++)
                 sbuf_printf(out, "%s{reactor=\"%u\"} %llu\n", info->name, r,
                             (unsigned long long)metric_get(&each[r], METRIC_REACTOR_CPU));
-        else
+        else if (reading != -1)
             sbuf_printf(out, "%s%s%s%s %llu\n", info->name, info->labels[0] ? "{" : "", info->labels,
-                        info->labels[0] ? "}" : "", (unsigned long long)metrics_shown(info, w[0]));
+                        info->labels[0] ? "}" : "", (unsigned long long)reading);
     }
     return sbuf_reserve(out, 0);
 }

@@ -6,6 +6,7 @@
  *
  * Counters only grow. Gauges are set or added to (also by a negative amount, modulo 2^64) and summed over
  * reactors; a PEAK is a gauge of which the greatest value among the reactors counts.
+ * An OPTIONAL gauge may be unknown, as it is at first. Only one reactor sets it, and its word is the value plus 1.
  * Histograms are log-linear: values below 8 have a bucket each, above it every power of two is cut
  * into four, so that a percentile is at most a quarter too high; the last bucket holds everything from
  * 2^38 * 7/4 on (480 s in ns).
@@ -18,7 +19,7 @@
 #include "engine/base/sbuf.h"
 #include "engine/base/slow.h"
 
-enum metric_kind { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM, METRIC_PEAK };
+enum metric_kind { METRIC_COUNTER, METRIC_GAUGE, METRIC_HISTOGRAM, METRIC_PEAK, METRIC_OPTIONAL };
 
 enum metric_id {
 #define METRIC_ROW_(id, name, labels, kind, unit, prose) METRIC_##id,
@@ -90,6 +91,9 @@ void metrics_snapshot(const struct metrics *m, uint32_t n, struct metrics *out);
 
 /* The value of a counter or gauge; of a histogram the number of values. */
 uint64_t metrics_value(const struct metrics *m, enum metric_id id);
+
+/* The same for people, also of an OPTIONAL gauge: -1 if it is unknown. The printed page has no sample then. */
+int64_t metrics_reading(const struct metrics *m, enum metric_id id);
 
 /* A histogram's sum of values, and an upper bound of its percentile (0..100), at most a quarter above it; 0
  * when empty. */
@@ -197,6 +201,12 @@ static inline void metric_observe_request(struct metrics *m, int16_t key, uint64
 static inline void metric_set(struct metrics *m, enum metric_id id, uint64_t v)
 {
     __atomic_store_n(&m->words[metric_at(id)], v, __ATOMIC_RELAXED);
+}
+
+/* Owner thread: sets an OPTIONAL gauge; -1: it is unknown. */
+static inline void metric_set_optional(struct metrics *m, enum metric_id id, int64_t v)
+{
+    metric_set(m, id, (uint64_t)v + 1);
 }
 
 /* The owner's, or a snapshot's, value of a counter or gauge. */

@@ -1,5 +1,5 @@
 /* The one table of metrics. A row is X(ID, "name", "labels", KIND, "unit", "prose"): ID becomes METRIC_ID;
- * KIND is COUNTER, GAUGE, PEAK or HISTOGRAM; labels is "" or label="value" pairs, and rows that differ only in
+ * KIND is COUNTER, GAUGE, PEAK, OPTIONAL or HISTOGRAM; labels is "" or label="value" pairs, and rows that differ only in
  * labels stand together. Rooms add rows here; docs/METRICS.md is printed from it. Names follow Prometheus:
  * counters end in _total, and a unit is part of the name. */
 #ifndef SLUICE_BASE_METRICS_TABLE_H
@@ -66,9 +66,9 @@
     X(DISK_AT_REQUESTS, "sluice_disks_at_limit", "limit=\"iops\"", GAUGE, "disks", \
       "Disks that were at a limit for most of the last second") \
     X(DISK_LIMIT_BYTES, "sluice_disk_limit_bytes_per_second", "", GAUGE, "bytes/s", \
-      "Configured or learned throughput limit, summed over the disks; 0: never reached") \
+      "Stated or measured throughput limit, summed over the disks that have one; absent if none has") \
     X(DISK_LIMIT_REQUESTS, "sluice_disk_limit_requests_per_second", "", GAUGE, "requests/s", \
-      "Configured or learned IOPS limit, summed over the disks; 0: never reached") \
+      "Stated or measured IOPS limit, summed over the disks that have one; absent if none has") \
     X(DISK_DEPTH, "sluice_disk_background_depth_bytes", "", GAUGE, "bytes", \
       "Background I/O that may be in flight beside commits, summed over the disks") \
     X(DISK_ROUND_TRIP, "sluice_disk_round_trip_microseconds", "", GAUGE, "microseconds", \
@@ -77,6 +77,10 @@
       "Commits of one journal that may be in flight, summed over the disks") \
     X(DISK_DIRECT, "sluice_disks_writing_direct", "", GAUGE, "disks", \
       "Disks whose latest records went straight to their segments, to be written only once") \
+    X(DISK_USED_BYTES, "sluice_disk_limit_used_percent", "limit=\"throughput\"", OPTIONAL, "percent", \
+      "The busiest disk's share of its stated or measured limit in the last few seconds; absent while no disk has that limit") \
+    X(DISK_USED_REQUESTS, "sluice_disk_limit_used_percent", "limit=\"iops\"", OPTIONAL, "percent", \
+      "The busiest disk's share of its stated or measured limit in the last few seconds; absent while no disk has that limit") \
     X(DIRTY_BYTES, "sluice_dirty_bytes", "", GAUGE, "bytes", \
       "Appended bytes that are not yet written to their segments") \
     X(DEFERRED_BYTES, "sluice_deferred_bytes", "", GAUGE, "bytes", \

@@ -73,6 +73,30 @@ int activity_of_cluster(struct client *c, const struct kp_describe_activity_requ
     return 0;
 }
 
+// ---- headroom -----------------------------------------------------------------------------------------------------------
+struct headroom activity_headroom(const struct broker_activity *b)
+{
+    const struct kp_describe_activity_response *m = &b->response;
+    struct headroom h = {.thread_percent = -1, .disk_percent = -1, .disk_per_second = -1};
+    int32_t storage = m->storage_thread_percent, network = m->network_thread_percent;
+    if (b->error)
+        return h;
+    if (storage >= 0 || network >= 0) {
+        h.thread_percent = SL_MAX(storage, network);
+        h.thread_role = storage == network ? "both" : storage > network ? "storage" : "network";
+    }
+    for (int32_t i = 0; i < m->disk_limits_n; i++) {
+        const struct kp_describe_activity_response_disk_limit *limit = &m->disk_limits[i];
+        if (limit->used_percent <= h.disk_percent)
+            continue;
+        h.disk_percent = limit->used_percent;
+        h.disk_limit = limit->iops ? "iops" : "throughput";
+        h.disk_per_second = limit->per_second;
+        h.disk_source = limit->stated ? "stated" : "measured";
+    }
+    return h;
+}
+
 // ---- slow requests ------------------------------------------------------------------------------------------------------
 static int slowest_first(const void *x, const void *y)
 {
@@ -130,7 +154,10 @@ static void add_rates(const struct traffic_query *q, const struct kp_describe_ac
                                  .topic = traffic_has_topic(q->by) ? t->topic : KP_STR_NULL,
                                  .bytes_in = (double)t->bytes_in / seconds,
                                  .bytes_out = (double)t->bytes_out / seconds,
-                                 .requests = (double)t->requests / seconds};
+                                 .requests = (double)t->requests / seconds,
+                                 .batches = (double)t->batches / seconds,
+                                 .records = (double)t->records / seconds,
+                                 .batches_unknown = t->batches < 0 || t->records < 0};
         const double ranks[TRAFFIC_ORDERS] = {r.bytes_in + r.bytes_out, r.bytes_in, r.bytes_out, r.requests};
         r.rank = ranks[q->order];
         if (is_wanted(q, t->topic))
@@ -151,6 +178,9 @@ static void merge_equal_names(struct traffic_report *t)
         sum->bytes_in += r->bytes_in;
         sum->bytes_out += r->bytes_out;
         sum->requests += r->requests;
+        sum->batches += r->batches;
+        sum->records += r->records;
+        sum->batches_unknown |= r->batches_unknown;
         sum->rank += r->rank;
     }
     t->n = kept;

@@ -24,6 +24,18 @@ void activity_of_broker(struct client *c, const struct kp_describe_activity_requ
 int activity_of_cluster(struct client *c, const struct kp_describe_activity_request *req, struct arena *a,
                         struct activity *out);
 
+// How near a broker is to its limits, over the last few seconds. What is unknown is -1 or NULL. The strings are static.
+struct headroom {
+    int32_t thread_percent;  // CPU use of the busiest thread
+    const char *thread_role; // "storage", "network" or "both"
+    int32_t disk_percent;    // the highest share that a disk uses of a known limit
+    const char *disk_limit;  // that limit: "throughput" or "iops"
+    int64_t disk_per_second; // its bytes or requests
+    const char *disk_source; // "stated" or "measured"
+};
+// From the response to any request. Kafka and releases up to 0.9.0 leave all of it unknown.
+struct headroom activity_headroom(const struct broker_activity *b);
+
 struct slow_row {
     int32_t broker;
     const struct kp_describe_activity_response_slow_request *request;
@@ -53,8 +65,15 @@ struct traffic_query {
 struct traffic_rate {
     struct kp_str user, client, topic;
     double bytes_in, bytes_out, requests;
-    double rank; // the figure of the query's order
+    double batches, records; // that were produced and accepted; see traffic_records_per_batch
+    bool batches_unknown;    // one of its brokers does not count them
+    double rank;             // the figure of the query's order
 };
+// The mean size of the row's batches. -1: it has none, or they are unknown.
+static inline double traffic_records_per_batch(const struct traffic_rate *r)
+{
+    return r->batches_unknown || r->batches <= 0 ? -1 : r->records / r->batches;
+}
 struct traffic_report {
     struct activity from;
     struct traffic_rate *rows; // the highest rank first

@@ -77,7 +77,7 @@ struct disk {
     _Atomic int64_t owed;                    // bytes, to readers; negative: they are ahead
     _Atomic uint64_t flying, commits_flying; // bytes of background work, and of commits
     _Atomic uint64_t budget_ns;
-    _Atomic uint64_t limit[DISK_UNITS];     // the rate at which it was last saturated; 0: it never was
+    _Atomic uint64_t limit[DISK_UNITS];     // the rate at which it was last saturated; 0: none (disk_use.h)
     _Atomic uint64_t reached[DISK_UNITS];   // until when it counts as being there
     _Atomic uint64_t reported[DISK_GAUGES]; // what the gauges have
     _Atomic uint64_t reuse_bytes;           // of deleted segment files that wait for reuse

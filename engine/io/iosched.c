@@ -150,10 +150,9 @@ void iosched_end(struct iosched *s, const struct io_transfer *t)
 }
 
 // Gauges are sums over the reactors, so any of them may add the difference.
-bool iosched_report(struct iosched *s)
+bool iosched_report(struct reactor *r, struct disk *d)
 {
-    struct disk *d = s->disk;
-    uint64_t now = reactor_now(s->r);
+    uint64_t now = reactor_now(r);
     const uint64_t values[DISK_GAUGES] = {disk_at_limit(d, now, DISK_BYTES),
                                           disk_at_limit(d, now, DISK_REQUESTS),
                                           disk_limit(d, DISK_BYTES),
@@ -163,7 +162,7 @@ bool iosched_report(struct iosched *s)
                                           disk_commit_overlap(d),
                                           write_path_is_direct(&d->path)};
     for (size_t i = 0; i < DISK_GAUGES; i++)
-        reactor_count(s->r, (enum metric_id)(METRIC_DISK_AT_BYTES + i),
+        reactor_count(r, (enum metric_id)(METRIC_DISK_AT_BYTES + i),
                       values[i] - atomic_exchange(&d->reported[i], values[i]));
     return values[0] || values[1];
 }

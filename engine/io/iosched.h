@@ -67,7 +67,7 @@ uint32_t iosched_write_max(const struct iosched *s, enum io_class cls);
 uint32_t iosched_piece_max(const struct iosched *s);
 // The urgency has risen: starts what may start.
 void iosched_pump(struct iosched *s);
-// Brings the disk's gauges up to date. True while it is at a limit: call again then, or the gauge stays.
-bool iosched_report(struct iosched *s);
+// Brings the disk's gauges up to date, on any reactor `r`. True while it is at a limit: call again then, or the gauge stays.
+bool iosched_report(struct reactor *r, struct disk *d);
 
 #endif

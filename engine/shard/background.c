@@ -294,7 +294,7 @@ static void background_tick(struct timer *t)
     writeback_look(s);
     background_check_checkpoint(s);
     log_env_trim(&s->env);
-    bool again = iosched_report(&s->env.sched);
+    bool again = iosched_report(s->r, s->env.sched.disk);
     // An idle shard does not tick: appends arm the timer again.
     if (!s->stopping && !s->env.failed && (again || appends_wait(s)))
         timer_set(s->r, t, reactor_now(s->r) + BACKGROUND_NS);

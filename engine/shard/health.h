@@ -67,6 +67,9 @@ struct health {
     struct refused_writes refused[REACTOR_MAX]; // by reactor, under the same lock
 
     struct recent_failures recent; // any reactor writes it
+
+    // By enum disk_unit, per second: the limits of which sluice_disk_limit_used_percent has the shares.
+    _Atomic uint64_t busiest_disk_limits[2];
 };
 
 // Brokers that share a slot count as heard from when either is.

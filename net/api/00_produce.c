@@ -49,6 +49,7 @@ struct part {    // a distinct partition of the request, in the order of the res
     int16_t withheld;         // shard_append_part.withheld
     uint32_t topic;           // of the response
     uint32_t shard;
+    uint32_t records;              // as the batch's header claims, until a shard has accepted it
     struct shard_append_part *ask; // NULL: answered without a shard
 };
 struct state {
@@ -241,6 +242,8 @@ static void finish(struct req *r)
             if (sl_unlikely(p->ask->crowds))
                 producer_flood_note(r);
             census_records(r, &p->topic_id, p->in->index, (uint32_t)p->in->records.n, 0);
+            if (!p->ask->error)
+                census_batch(r, p->records);
         }
         failed |= p->out->error_code != 0;
     }
@@ -461,6 +464,7 @@ static void plan(struct req *r, struct state *st)
         p->ask->partition = p->in->index;
         p->ask->records = (uint8_t *)(uintptr_t)p->in->records.p; // the frame is ours to change
         p->ask->bytes = p->in->records.n;
+        p->records = p->ask->bytes >= BATCH_HEADER_SIZE ? (uint32_t)batch_record_count(p->ask->records) : 0;
         if (st->txn_parts && is_transactional(&p->in->records))
             p->ask->txn_ticket = groups_answer(r, ASK_ADD)->ticket;
         p->ask->txn_version = r->version >= ADDS_SINCE ? 2 : 0;

@@ -5,7 +5,9 @@
 #include "net/api/common.h"
 
 #include "engine/base/must.h"
+#include "engine/io/disk.h"
 #include "engine/io/space.h"
+#include "engine/shard/health.h"
 #include "net/http_pages.h"
 #include "net/traffic.h"
 #include "proto/gen/describe_activity_request.h"
@@ -36,7 +38,9 @@ static void add_traffic(void *arg, const struct traffic_row *row)
                                                        .client_id = req_keep_str(st->r, row->client),
                                                        .requests = (int64_t)row->requests,
                                                        .bytes_in = (int64_t)row->bytes_in,
-                                                       .bytes_out = (int64_t)row->bytes_out};
+                                                       .bytes_out = (int64_t)row->bytes_out,
+                                                       .batches = (int64_t)row->batches,
+                                                       .records = (int64_t)row->records};
 }
 
 static void add_connection(struct state *st, const struct census_row *c)
@@ -167,6 +171,34 @@ static void add_log_dirs(struct req *r, struct kp_describe_activity_response *ou
     }
 }
 
+// The greatest reading among the reactors. A snapshot would sum all other metrics too.
+static int32_t highest(const struct net_config *cfg, enum metric_id id)
+{
+    int64_t most = -1;
+    for (uint32_t i = 0; i < cfg->metrics_n; i++)
+        most = SL_MAX(most, metrics_reading(&cfg->metrics[i], id));
+    return (int32_t)SL_MIN(most, (int64_t)INT32_MAX);
+}
+
+static void add_headroom(struct req *r, struct kp_describe_activity_response *out)
+{
+    static const enum cfg_key keys[DISK_UNITS] = {CFG_SLUICE_DISK_BYTES_PER_SECOND,
+                                                  CFG_SLUICE_DISK_REQUESTS_PER_SECOND};
+    const struct net_config *cfg = &r->net->cfg;
+    out->storage_thread_percent = highest(cfg, METRIC_BUSIEST_STORAGE);
+    out->network_thread_percent = highest(cfg, METRIC_BUSIEST_NETWORK);
+    out->disk_limits = req_alloc_array(r, DISK_UNITS, sizeof(*out->disk_limits));
+    for (enum disk_unit u = 0; u < DISK_UNITS && cfg->health; u++) {
+        const struct kp_describe_activity_response_disk_limit limit = {
+            .iops = u == DISK_REQUESTS,
+            .stated = cfg_int(cfg->cfg, keys[u]) != 0,
+            .per_second = (int64_t)cfg->health->busiest_disk_limits[u],
+            .used_percent = highest(cfg, (enum metric_id)(METRIC_DISK_USED_BYTES + u))};
+        if (limit.per_second && limit.used_percent >= 0)
+            out->disk_limits[out->disk_limits_n++] = limit;
+    }
+}
+
 static void respond(struct req *r)
 {
     struct state *st = r->state;
@@ -174,6 +206,7 @@ static void respond(struct req *r)
     struct sbuf text = {0};
     for (int32_t i = 0; i < out->traffic_n; i++)
         out->traffic[i].topic = visible_name(r, &st->topics[i]);
+    add_headroom(r, out);
     if (st->m.slow_requests)
         add_slow(r, out);
     if (st->m.metrics)

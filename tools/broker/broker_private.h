@@ -9,6 +9,7 @@
 #include "engine/auth/sasl/realm.h"
 #include "engine/base/log.h"
 #include "engine/coord/runtime/coord.h"
+#include "engine/io/disk_use.h"
 #include "engine/repl/repl.h"
 #include "engine/log/segment/growth.h"
 #include "engine/base/lender.h"
@@ -38,6 +39,8 @@ struct bdir {
     uint32_t shards_n;
     uint64_t device;      // of its file system
     struct disk disk;     // in use if no directory before it is on that device
+    struct disk_use use;  // of that disk
+    bool owns_disk;       // it is in use
     bool uncached;        // its shards have no cache rings
     bool went_back;       // it is an older copy than the others (generations.h)
     bool given_up;        // its recovery failed
@@ -57,6 +60,9 @@ struct stuck_monitor {
 };
 // In the boot fiber, when all services are placed.
 void stuck_monitors_start(struct broker *b);
+
+// dirs.c. Sets the disks' gauges. Once a second, always on the same reactor.
+void dirs_sample_disks(struct broker *b, struct reactor *r);
 
 // caching_watch.c. Zeroed is ready.
 struct caching_watch {

@@ -488,7 +488,29 @@ static struct disk *disk_of(struct broker *b, struct bdir *d)
             return &other->disk;
     disk_init(&d->disk, (uint64_t)cfg_int(b->cfg, CFG_SLUICE_DISK_BYTES_PER_SECOND),
               (uint64_t)cfg_int(b->cfg, CFG_SLUICE_DISK_REQUESTS_PER_SECOND));
+    d->owns_disk = true;
     return &d->disk;
+}
+
+SL_STATIC_ASSERT(METRIC_DISK_USED_REQUESTS - METRIC_DISK_USED_BYTES == DISK_REQUESTS,
+                 "a gauge for each unit");
+
+void dirs_sample_disks(struct broker *b, struct reactor *r)
+{
+    struct disk_share busiest[DISK_UNITS] = {0};
+    if (!reactor_metrics(r))
+        return;
+    for (struct bdir *d = b->dirs; d < b->dirs + b->dirs_n; d++) {
+        if (!d->owns_disk)
+            continue;
+        disk_use_sample(&d->use, &d->disk, reactor_now(r), busiest);
+        (void)iosched_report(r, &d->disk); // an idle shard does not
+    }
+    for (enum disk_unit u = 0; u < DISK_UNITS; u++) {
+        b->health.busiest_disk_limits[u] = busiest[u].limit;
+        metric_set_optional(reactor_metrics(r), (enum metric_id)(METRIC_DISK_USED_BYTES + u),
+                            busiest[u].limit ? (int64_t)(busiest[u].percent + 0.5) : -1);
+    }
 }
 
 int dirs_make_shards(struct broker *b, const struct shard_config *common, void (*ready)(void *, int))

@@ -58,6 +58,7 @@ static void sample(struct timer *t)
     if (reactor_id(m->r) == m->b->placement.net_reactor[0]) {
         limit_watch_sample(m->b, m->r);
         caching_watch_sample(m->b, m->r);
+        dirs_sample_disks(m->b, m->r);
     }
     if (stuck && reactor_group_stopping(m->b->group) && ++m->in_shutdown == SHUTDOWN_SAMPLES &&
         m->b->on_stuck_shutdown)

@@ -200,6 +200,25 @@ static void test_no_gauge_wraps_around(void **state)
     metrics_destroy(m);
 }
 
+static void test_unknown_is_not_zero(void **state)
+{
+    struct metrics *m = metrics_create(3);
+    struct sbuf b = {0};
+    assert_int_equal(metrics_print(m, &b), 0);
+    assert_null(strstr(sbuf_cstr(&b), "\nsluice_disk_limit_"));
+    metric_set_optional(&m[1], METRIC_DISK_USED_BYTES, 0);
+    metric_set_optional(&m[1], METRIC_DISK_USED_REQUESTS, -1);
+    metric_add(m, METRIC_DISK_LIMIT_BYTES, 125);
+    metrics_snapshot(m, 2, &m[2]);
+    sbuf_reset(&b);
+    assert_int_equal(metrics_print(&m[2], &b), 0);
+    assert_int_equal(count_of(sbuf_cstr(&b), "\nsluice_disk_limit_"), 2);
+    assert_non_null(strstr(sbuf_cstr(&b), "\nsluice_disk_limit_bytes_per_second 125\n"));
+    assert_non_null(strstr(sbuf_cstr(&b), "\nsluice_disk_limit_used_percent{limit=\"throughput\"} 0\n"));
+    sbuf_free(&b);
+    metrics_destroy(m);
+}
+
 static const char *api_name(int16_t key)
 {
     return key == 8 ? "OffsetCommit" : key == 19002 ? "DescribeActivity" : "another";
@@ -272,6 +291,7 @@ int main(void)
         cmocka_unit_test(test_print),
         cmocka_unit_test(test_quantiles_of_the_page),
         cmocka_unit_test(test_no_gauge_wraps_around),
+        cmocka_unit_test(test_unknown_is_not_zero),
         cmocka_unit_test(test_durations),
         cmocka_unit_test(test_threads),
     };

@@ -7,6 +7,7 @@
 
 #include "engine/base/rand.h"
 #include "engine/io/disk.h"
+#include "engine/io/disk_use.h"
 
 #define MS     1000000ull
 #define SECOND (1000 * MS)
@@ -129,6 +130,84 @@ static void the_limit_that_is_reached_is_named(void **state)
         w.commit_bytes = 4096;
         run(&w, 3 * SECOND);
         assert_false(disk_at_limit(&w.d, w.now, u));
+    }
+}
+
+struct shares {
+    struct disk_share of[DISK_UNITS];
+};
+
+// Runs for so many seconds, and samples after each, as a broker does. Returns the last shares.
+static struct shares watch(struct world *w, struct disk_use *use, int seconds)
+{
+    struct shares s = {0};
+    for (int i = 0; i < seconds; i++) {
+        run(w, SECOND);
+        s = (struct shares){0};
+        disk_use_sample(use, &w->d, w->now, s.of);
+    }
+    return s;
+}
+
+static void a_share_is_unknown_until_the_limit_is_measured(void **state)
+{
+    struct world w;
+    struct disk_use use = {0};
+    world_init(&w, MS, 131000000, 3000);
+    struct shares s = watch(&w, &use, 3);
+    assert_int_equal(s.of[DISK_BYTES].limit + s.of[DISK_REQUESTS].limit, 0);
+    w.commits = 16;
+    w.commit_bytes = 256 << 10;
+    s = watch(&w, &use, 15);
+    assert_in_range((uint64_t)s.of[DISK_BYTES].percent, 95, 103);
+    assert_int_equal(s.of[DISK_REQUESTS].limit, 0);
+    w.commits = 1;
+    w.commit_bytes = 32 << 10; // in each ms, which is a quarter of the volume's bytes
+    assert_in_range((uint64_t)watch(&w, &use, 20).of[DISK_BYTES].percent, 24, 26);
+    w.commit_bytes = 0;
+    s = watch(&w, &use, 20);
+    assert_true(s.of[DISK_BYTES].limit && s.of[DISK_BYTES].percent < 0.5);
+}
+
+static void an_outgrown_limit_is_forgotten_unless_it_is_stated(void **state)
+{
+    for (uint64_t stated = 0; stated <= 20000000; stated += 20000000) {
+        struct world w;
+        struct disk_use use = {0};
+        world_init(&w, MS, 20000000, 100000);
+        disk_init(&w.d, stated, 0);
+        watch(&w, &use, 2);
+        w.commits = 16;
+        w.commit_bytes = 64 << 10;
+        assert_in_range(watch(&w, &use, 10).of[DISK_BYTES].limit, 19000000, 21000000);
+        w.bytes_per_s = 1000000000;
+        w.commits = 1;
+        struct disk_share s = watch(&w, &use, 20).of[DISK_BYTES];
+        assert_int_equal(s.limit, stated);
+        assert_int_equal(disk_limit(&w.d, DISK_BYTES), stated);
+        assert_true(!stated || (s.percent > 320 && s.percent < 330));
+    }
+}
+
+// The disk with the most bytes has no known limit, and the one with the highest share has the fewest.
+static void the_highest_known_share_counts(void **state)
+{
+    static const uint64_t LIMITS[] = {1000, 0, 100}, BYTES[] = {200, 5000, 60};
+    for (size_t first = 0; first < 3; first++) {
+        struct disk disks[3];
+        struct disk_use uses[3] = {0};
+        struct shares s = {0};
+        for (size_t i = 0; i < 3; i++)
+            disk_init(&disks[i], LIMITS[i], 0);
+        for (uint64_t now = SECOND; now < 80 * SECOND; now += 2 * SECOND) {
+            s = (struct shares){0};
+            for (size_t i = first; i < first + 3; i++) {
+                disks[i % 3].done[DISK_BYTES] += 2 * BYTES[i % 3];
+                disk_use_sample(&uses[i % 3], &disks[i % 3], now, s.of);
+            }
+        }
+        assert_int_equal(s.of[DISK_BYTES].limit, 100);
+        assert_int_equal((uint64_t)(s.of[DISK_BYTES].percent + 0.5), 60);
     }
 }
 
@@ -425,6 +504,9 @@ int main(void)
         cmocka_unit_test(a_slow_start_does_not_pass_for_the_round_trip),
         cmocka_unit_test(a_configured_limit_is_never_overrun),
         cmocka_unit_test(the_limit_that_is_reached_is_named),
+        cmocka_unit_test(a_share_is_unknown_until_the_limit_is_measured),
+        cmocka_unit_test(an_outgrown_limit_is_forgotten_unless_it_is_stated),
+        cmocka_unit_test(the_highest_known_share_counts),
         cmocka_unit_test(commits_overlap_only_where_it_pays),
         cmocka_unit_test(write_back_does_not_end_the_overlap),
         cmocka_unit_test(a_disk_that_becomes_slower_keeps_its_overlap),

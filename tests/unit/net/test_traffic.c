@@ -14,7 +14,7 @@ enum { MEMORY = 4 << 20, HEAVY = 4, CLIENTS = 20000 };
 
 struct sums {
     uint32_t rows;
-    uint64_t in, out, requests;
+    uint64_t in, out, requests, batches, records;
     uint64_t in_of[CLIENTS];
 };
 static struct sums got;
@@ -27,6 +27,8 @@ static void add_up(void *arg, const struct traffic_row *row)
     got.in += row->bytes_in;
     got.out += row->bytes_out;
     got.requests += row->requests;
+    got.batches += row->batches;
+    got.records += row->records;
     if (row->client.n != sizeof(client))
         return;
     memcpy(&client, row->client.p, sizeof(client));
@@ -47,7 +49,9 @@ static void request(struct traffic *t, uint64_t now, uint32_t client, uint64_t b
                                   .client = {(const char *)&client, sizeof(client)},
                                   .topic = sl_uuid_make(1, client % 3),
                                   .bytes_in = bytes,
-                                  .bytes_out = 7};
+                                  .bytes_out = 7,
+                                  .batches = 2,
+                                  .records = 5};
     traffic_count_topic(t, now, &r);
     traffic_count_request(t, now, &r);
 }
@@ -77,6 +81,8 @@ static void heavy_clients_stand_out_of_a_crowd(void **state)
             assert_int_equal(s->in, model.in);
             assert_int_equal(s->out, 7 * REQUESTS);
             assert_int_equal(s->requests, REQUESTS);
+            assert_int_equal(s->batches, 2 * REQUESTS);
+            assert_int_equal(s->records, 5 * REQUESTS);
             for (uint32_t c = 0; c < CLIENTS && traffic_has_client(by); c++)
                 assert_in_range(s->in_of[c], c < HEAVY ? model.in_of[c] * 98 / 100 : 0, model.in_of[c]);
         }
