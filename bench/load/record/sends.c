@@ -12,7 +12,8 @@
 
 enum {
     LINGER_MAX_MS = 1000,
-    LINGER_STEPS = 10, // of the search for it, which then is within 1 %
+    LINGER_STEPS = 10,  // of the search for it, which then is within 1 %
+    SHARED_RARELY = 20, // if under one batch in so many has several records
     KEYS_NEEDED = 12,
     MARKERS_APART_MS = 20, // the markers of one transaction are written within this time
     END_TAKES_MS = 10,     // from a transaction's EndTxn to its markers
@@ -88,6 +89,24 @@ static bool linger_is_too_long(struct batches *b)
     return excess > 0;
 }
 
+// A round-robin producer comes back to a partition only after a lap of all, so the search ends at the time of a lap. It shows in
+// sends that take most partitions and most of that time, with one record for each. A burst for all partitions is shorter.
+static bool linger_is_a_lap(struct batches *b)
+{
+    uint64_t before = b->sends, partitions = 0, shared = 0;
+    double length = 0;
+    struct send s = {0};
+    for (size_t i = 0; i < b->n; i++) {
+        double previous = s.last;
+        partitions += b->in_send[partition_of(b, i)] <= before;
+        shared += b->v[i].records > 1;
+        length += join(b, &s, i) ? s.last - previous : 0;
+    }
+    uint64_t sends = b->sends - before;
+    return shared * SHARED_RARELY < b->n && 2 * b->n > sends * partitions &&
+           2 * length > (double)sends * b->linger;
+}
+
 static void estimate_linger(struct batches *b)
 {
     double low = 0.05, high = LINGER_MAX_MS;
@@ -95,7 +114,8 @@ static void estimate_linger(struct batches *b)
         b->linger = sqrt(low * high);
         *(linger_is_too_long(b) ? &high : &low) = b->linger;
     }
-    b->linger = low + ROUNDING_MS * SL_MIN(low, 1.0);
+    b->linger = low;
+    b->linger = linger_is_a_lap(b) ? 0 : low + ROUNDING_MS * SL_MIN(low, 1.0);
 }
 
 // Whether many batches were open while an earlier send left without them. Sends to different brokers are independent.

@@ -175,6 +175,32 @@ static void stalls_are_not_linger(void **state)
     end();
 }
 
+// One record for each partition in turn, `gap` ms apart, with a pause after each lap. Returns the requests for a lap.
+static double requests_in_a_lap(double gap, double pause)
+{
+    uint32_t laps = 0;
+    begin(PARTITIONS, 1);
+    for (; (laps + 1) * (PARTITIONS * gap + pause) < LENGTH_MS / 4.0; laps++) {
+        for (uint32_t p = 0; p < PARTITIONS; p++) {
+            double now = laps * (PARTITIONS * gap + pause) + p * gap;
+            send_batch(7, p, (struct open_batch){now, now, 1}, now);
+        }
+    }
+    double requests = (double)finish()->requests / laps;
+    end();
+    return requests;
+}
+
+// No partition comes twice within a lap, so nothing in the log limits the linger time.
+static void a_lap_of_the_partitions_is_not_linger(void **state)
+{
+    static const double gaps[] = {0.02, 0.1, 1, 7, 100};
+    for (size_t i = 0; i < SL_ARRAY_LEN(gaps); i++)
+        if (requests_in_a_lap(gaps[i], 0) < PARTITIONS)
+            fail_msg("records that are %g ms apart share requests", gaps[i]);
+    assert_true(requests_in_a_lap(0.01, 50) < 1.1); // a burst for all partitions
+}
+
 // ---- times ----------------------------------------------------------------------------------------------------------
 // One batch every 100 ms. Returns by how many ms the file's times differ from that at most.
 static double largest_error(int64_t (*clock_ms)(uint32_t i))
@@ -340,7 +366,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(requests_are_inferred),
         cmocka_unit_test(stalls_are_not_linger),
-
+        cmocka_unit_test(a_lap_of_the_partitions_is_not_linger),
         cmocka_unit_test(clocks_and_event_times),
         cmocka_unit_test(transactions_end_where_they_did),
         cmocka_unit_test(samples_of_a_compacted_topic),
