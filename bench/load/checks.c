@@ -174,8 +174,8 @@ static void check_compression(struct conduct *c)
     const struct plan *p = c->run->plan;
     const struct stats *s = &c->total;
     struct prep_sizes values;
-    if (!p->compression || !p->record_repeat || c->run->payloads.n || p->recorded || !s->acked_wire ||
-        prep_parse_sizes(p->record_bytes, &values))
+    if (!p->compression || !p->record_repeat || c->run->payloads.n || p->record_format == PLAN_JSON ||
+        p->recorded || !s->acked_wire || prep_parse_sizes(p->record_bytes, &values))
         return;
     double ratio = (double)s->acked_bytes / (double)s->acked_wire;
     double letters = values.mean * (double)(100 - p->compressible) / 100 - (p->stamp ? PREP_STAMP_SIZE : 0);

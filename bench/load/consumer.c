@@ -393,10 +393,32 @@ static void arrived(struct worker *w, uint64_t due_us, uint64_t now_us, uint64_t
         hist_record_n(&w->now.e2e, now_us > due_us ? now_us - due_us : 0, records);
 }
 
-static void replayed_arrived(struct worker *w, const struct batch_info *b, uint64_t now_us)
+// Records without a stamp. `header`: of their batch.
+static void unstamped_arrived(struct clane *l, const struct cpart *p, const uint8_t *header,
+                              const struct batch_info *b, uint64_t now_us)
 {
-    uint16_t us = atomic_load_explicit(&w->run->due_us[b->crc % RUN_DUE_SLOTS], memory_order_relaxed);
-    arrived(w, (uint64_t)b->base_timestamp * 1000 + us, now_us, (uint64_t)SL_MAX(b->record_count, 0));
+    struct worker *w = l->c->w;
+    const struct run *run = w->run;
+    uint64_t offset = (uint64_t)run->wall_offset_us, records = (uint64_t)SL_MAX(b->record_count, 0);
+    uint64_t begin_us = run->t_begin / US + offset;
+    if (b->max_timestamp < (int64_t)(begin_us / 1000)) // from before the run
+        return;
+    uint32_t n = dues_find(run->dues, dues_key(header, number_of(l, p)), w->dues);
+    if (!n && !run->replay &&
+        (b->base_timestamp != b->max_timestamp || (b->attributes & BATCH_ATTR_LOG_APPEND_TIME))) {
+        stats_error(
+            &w->now,
+            "%s-%d: a batch is another producer's, or the broker has changed its timestamps: set pool=0",
+            run->cluster.topics[p->part->topic].name, p->part->index);
+        return;
+    }
+    uint64_t each = n > 1 ? 1 : records;
+    for (uint32_t i = 0; i < SL_MAX(n, 1u); i++) {
+        uint64_t due_us = n ? w->dues[i] / US + offset : SL_MAX((uint64_t)b->base_timestamp * 1000, begin_us);
+        arrived(w, due_us, now_us, each);
+        if (w->outstanding && b->base_offset + i >= p->first_new)
+            outstanding_read(w->outstanding, due_us - offset, now_us - offset, each);
+    }
 }
 
 static void verify_stamp(struct clane *l, struct cpart *p, const struct prep_stamp *st, uint64_t now_us)
@@ -471,7 +493,7 @@ static void verify_records(struct clane *l, struct cpart *p, const uint8_t *at, 
         if (!w->outstanding || b->base_offset + i < p->first_new)
             continue;
         uint64_t offset = (uint64_t)w->run->wall_offset_us;
-        outstanding_read(w->outstanding, st.time_us - offset, now_us - offset);
+        outstanding_read(w->outstanding, st.time_us - offset, now_us - offset, 1);
         if (w->timeline)
             timeline_record(w->timeline, TIMELINE_E2E, st.time_us - offset, now_us - offset);
     }
@@ -486,10 +508,10 @@ static void verify_part(struct clane *l, struct cpart *p, const uint8_t *at, uin
     while (n && batch_parse(at, n, &b) == 0) {
         if (plan->verify >= PLAN_VERIFY_CRC && !batch_crc_ok(at))
             s->bad_crc++;
-        else if (plan->stamp || plan->verify == PLAN_VERIFY_RECORDS)
+        else if (l->c->w->run->stamped || plan->verify == PLAN_VERIFY_RECORDS)
             verify_records(l, p, at, &b, now_us);
-        if (l->c->w->run->due_us && !batch_info_is_control(&b))
-            replayed_arrived(l->c->w, &b, now_us);
+        if (l->c->w->run->dues && !l->c->catchup && !batch_info_is_control(&b))
+            unstamped_arrived(l, p, at, &b, now_us);
         at += b.size;
         n -= b.size;
     }

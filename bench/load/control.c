@@ -271,6 +271,8 @@ static int topic_configs(struct control *c, uint32_t index, bool created)
         snprintf(run->cluster.settings, sizeof(run->cluster.settings), "%s", sbuf_cstr(&text));
         sbuf_free(&text);
     }
+    run->cluster.facts.compacted |= shown && existing_compacts(&found);
+    run->cluster.facts.append_time |= shown && existing_replaces_timestamps(&found);
     enum existing_sync sync = shown ? topic_sync(c, index, &found) : SYNC_UNKNOWN;
     existing_syncs_add(&run->cluster.syncs, t->name, sync);
     if (created && !run->replay) {

@@ -129,6 +129,17 @@ bool existing_may_expire(const config_list *found, int64_t age_ms)
            !has_value(found, "cleanup.policy", "delete");
 }
 
+bool existing_compacts(const config_list *found)
+{
+    struct kp_str policy = config_list_value(found, "cleanup.policy");
+    return policy.n > 0 && memmem(policy.p, (size_t)policy.n, "compact", strlen("compact"));
+}
+
+bool existing_replaces_timestamps(const config_list *found)
+{
+    return has_value(found, "message.timestamp.type", "LogAppendTime");
+}
+
 static const char *next_setting(const char *text)
 {
     text += strcspn(text, ",");

@@ -31,6 +31,9 @@ void existing_syncs_add(struct existing_syncs *s, const char *topic, enum existi
 // Whether retention or compaction can remove records that are up to so old.
 bool existing_may_expire(const config_list *found, int64_t age_ms);
 
+bool existing_compacts(const config_list *found);
+bool existing_replaces_timestamps(const config_list *found);
+
 // Appends the settings of `common` whose keys `own` lacks, then those of `own`. Both are "key=value,...", or empty.
 void existing_merge(const char *common, const char *own, struct sbuf *out);
 

@@ -81,18 +81,6 @@ int load_write(const char *path, const struct sbuf *text)
 }
 
 // ---- preparing ----------------------------------------------------------------------------------------------------
-static bool pack_all(struct run *run, char *err, size_t cap)
-{
-    struct compress_ctx ctx = {0};
-    bool ok = true;
-    for (uint32_t i = 0; ok && run->plan->compression && !run->plan->stamp && i < run->preps_n; i++)
-        ok = prep_pack(run->preps[i], &ctx, (unsigned)run->plan->compression) == 0;
-    compress_ctx_destroy(&ctx);
-    if (!ok)
-        snprintf(err, cap, "batches cannot be compressed");
-    return ok;
-}
-
 static int spec_make(struct run *run, char *err, size_t cap)
 {
     const struct plan *p = run->plan;
@@ -100,6 +88,7 @@ static int spec_make(struct run *run, char *err, size_t cap)
     *spec = (struct prep_spec){.batch_bytes = (uint32_t)p->batch_bytes,
                                .compressible = (uint32_t)p->compressible,
                                .seed = (uint64_t)p->seed * 1000,
+                               .json = p->record_format == PLAN_JSON,
                                .repeat = p->record_repeat};
     if (prep_parse_sizes(p->record_bytes, &spec->values) || prep_parse_sizes(p->key_bytes, &spec->keys))
         return sl_fail(err, cap, -EINVAL,
@@ -113,26 +102,24 @@ static int spec_make(struct run *run, char *err, size_t cap)
     spec->key_space = SL_MIN((uint64_t)p->keys, prep_keys_that_fit(spec->keys.largest));
     spec->keys_repeat = p->transactors && spec->key_space < (uint64_t)p->txn_partitions;
     // Batches that are not full would have only the first few of the prepared sizes.
-    spec->growing = p->payload_file[0] || spec->keys.largest ||
+    spec->growing = p->payload_file[0] || spec->keys.largest || p->pool == PLAN_POOL_OFF ||
                     (spec->values.smallest < spec->values.largest && (p->rate > 0 || p->transactors));
+    spec->stamp_header = p->stamp && (p->payload_file[0] || spec->json);
     if (p->payload_file[0]) {
         spec->payloads = &run->payloads;
-        spec->stamp_header = p->stamp;
         return payloads_read(&run->payloads, p->payload_file, p->payload_delimiter, err, cap);
     }
-    if (p->stamp && spec->values.smallest < PREP_STAMP_SIZE)
+    if (p->stamp && !spec->json && spec->values.smallest < PREP_STAMP_SIZE)
         return sl_fail(err, cap, -EINVAL, "stamp=1 needs record.bytes of at least %d", PREP_STAMP_SIZE);
     return 0;
 }
 
-static bool preps_make(struct run *run, char *err, size_t cap)
+static void preps_make(struct run *run)
 {
     const struct plan *p = run->plan;
     struct prep_feed feed;
-    if (spec_make(run, err, cap))
-        return false;
     if (run->spec.growing || p->producers + p->transactors == 0)
-        return true;
+        return;
     run->preps_n = (uint32_t)SL_MIN(SL_MAX((int64_t)PREP_MEMORY / p->batch_bytes, 2), (int64_t)RUN_PREPS_MAX);
     prep_feed_init(&feed, &run->spec, 0, 1);
     for (uint32_t i = 0; i < run->preps_n; i++) {
@@ -140,7 +127,40 @@ static bool preps_make(struct run *run, char *err, size_t cap)
         prep_fill(run->preps[i], &feed, UINT64_MAX);
     }
     prep_feed_destroy(&feed);
-    return pack_all(run, err, cap);
+}
+
+static void pools_make(struct run *run)
+{
+    const struct plan *p = run->plan;
+    struct pool_config config = {.spec = &run->spec,
+                                 .codec = (unsigned)p->compression,
+                                 .partitions = run->cluster.topics[0].parts_n,
+                                 .full_rate = p->rate == 0,
+                                 .memory = POOL_MEMORY / 2};
+    run->stamped = run->spec.stamp_header = false;
+    run->spec.growing = true; // for the batches that a pool has no memory for
+    run->dues = p->stamp ? dues_new() : NULL;
+    for (int64_t i = 0; i < p->threads && p->generator + i * p->generators < p->producers; i++) {
+        config.number = (uint32_t)(p->generator + i * p->generators);
+        run->pools[i] = pool_new(&config);
+    }
+}
+
+// Where records come from depends on the topics as they are.
+static void records_prepare(struct run *run, const struct load *l)
+{
+    struct pool_facts facts = run->cluster.facts;
+    facts.commands = l->schedule != NULL;
+    for (uint32_t i = 1; i < run->cluster.topics_n; i++)
+        facts.uneven |= run->cluster.topics[i].parts_n != run->cluster.topics[0].parts_n;
+    const char *obstacle = pool_obstacle(run->plan, &run->spec, facts);
+    run->stamped = run->plan->stamp;
+    if (!obstacle)
+        pools_make(run);
+    else if (run->plan->pool == PLAN_POOL_ON && run->plan->compression && run->plan->producers)
+        snprintf(run->error, sizeof(run->error), "pool=1, but %s: remove pool", obstacle);
+    else
+        preps_make(run);
 }
 
 static int make_ios(struct io **ios, uint32_t n, char *err, size_t cap)
@@ -184,6 +204,8 @@ static int run_load(struct run *run, struct load *l)
     l->created = run->created;
     if (!run->error[0])
         plan_follow_topic(l->plan, run);
+    if (!run->error[0] && !run->replay && l->done)
+        records_prepare(run, l);
     if (!run->error[0] && run->plan->start_ms)
         conduct_await_start(run, l->quiet);
     if (run->error[0] || load_interrupted()) {
@@ -238,10 +260,10 @@ int load_run(struct load *l)
     raise_limits();
     SL_ASSERT(getrandom(&l->plan->run_id, sizeof(l->plan->run_id), 0) == sizeof(l->plan->run_id));
     if (plan_check(l->plan, l->err, sizeof(l->err)) ||
-        (!run.replay && !preps_make(&run, l->err, sizeof(l->err))))
+        (!run.replay && spec_make(&run, l->err, sizeof(l->err))))
         rc = 2;
     if (run.replay && l->plan->consumers)
-        run.due_us = must_calloc(RUN_DUE_SLOTS, sizeof(*run.due_us));
+        run.dues = dues_new();
     if (!rc)
         rc = make_ios(ios, n, l->err, sizeof(l->err));
     if (!rc) {
@@ -256,8 +278,10 @@ int load_run(struct load *l)
     target_delete_groups(l->plan, l->security, run.groups_to_delete);
     for (uint32_t i = 0; i < run.preps_n; i++)
         prep_free(run.preps[i]);
+    for (uint32_t i = 0; i < n; i++)
+        pool_free(run.pools[i]);
     payloads_free(&run.payloads);
-    free(run.due_us);
+    dues_free(run.dues);
     cluster_free(&run.cluster);
     return rc;
 }

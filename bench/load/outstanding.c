@@ -59,10 +59,10 @@ void outstanding_expect(struct outstanding *o, uint64_t due, uint64_t records)
     add_at(o, due, (int64_t)(records * o->readers));
 }
 
-void outstanding_read(struct outstanding *o, uint64_t due, uint64_t now)
+void outstanding_read(struct outstanding *o, uint64_t due, uint64_t now, uint64_t records)
 {
     if (due <= now)
-        add_at(o, due, -1);
+        add_at(o, due, -(int64_t)records);
 }
 
 void outstanding_count_unread(const struct outstanding *o, uint64_t load_end, uint64_t now, struct hist *e2e,

@@ -23,8 +23,8 @@ void outstanding_merge(struct outstanding *o, const struct outstanding *other);
 
 // Each reader is to read these records.
 void outstanding_expect(struct outstanding *o, uint64_t due, uint64_t records);
-// A reader has a record for the first time. A stamp from before the run or after `now` is somebody else's, and is ignored.
-void outstanding_read(struct outstanding *o, uint64_t due, uint64_t now);
+// A reader has these records for the first time. A stamp from before the run or after `now` is somebody else's, and is ignored.
+void outstanding_read(struct outstanding *o, uint64_t due, uint64_t now, uint64_t records);
 // Counts each missing read with its wait until `now`, at most 100 ms too low: in `e2e` those of the measured time, and all in `timeline`,
 // which may be NULL. No record was due after `load_end`.
 void outstanding_count_unread(const struct outstanding *o, uint64_t load_end, uint64_t now, struct hist *e2e,

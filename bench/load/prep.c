@@ -5,11 +5,12 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "bench/load/events.h"
 #include "bench/load/plan.h"
 #include "bench/load/spread.h"
 #include "engine/base/crc32c.h"
+#include "engine/base/hash.h"
 #include "engine/base/must.h"
-#include "engine/batch/compress.h"
 
 enum { SIZE_MAX_BYTES = 16 << 20, CRC_HEADER = BATCH_RECORDS - BATCH_ATTRIBUTES };
 enum {
@@ -147,8 +148,10 @@ void prep_feed_init(struct prep_feed *f, const struct prep_spec *spec, uint32_t 
     f->spec = spec;
     f->next = spec->payloads ? (uint32_t)((uint64_t)spec->payloads->n * index / n) : 0;
     f->key_bits = keys <= pow(10, spec->keys.smallest) ? 0 : keys <= pow(64, spec->keys.smallest) ? 6 : 8;
-    f->scratch =
-        must_calloc(spec->keys.largest + (spec->payloads ? 0 : spec->values.largest + sizeof(PHRASE)), 1);
+    f->scratch = must_calloc(
+        spec->keys.largest +
+            (spec->payloads ? 0 : spec->values.largest + SL_MAX(sizeof(PHRASE), (size_t)EVENTS_SLACK)),
+        1);
     sl_rand_seed(&f->rand, spec->seed + index);
     f->phase = sl_rand_u64(&f->rand);
     value_size_draw(f);
@@ -157,6 +160,19 @@ void prep_feed_init(struct prep_feed *f, const struct prep_spec *spec, uint32_t 
 void prep_feed_destroy(struct prep_feed *f)
 {
     free(f->scratch);
+}
+
+struct prep_feed prep_feed_branch(const struct prep_feed *f, uint64_t number)
+{
+    struct prep_feed branch = *f;
+    sl_rand_seed(&branch.rand, sl_hash_pair(f->spec->seed, number));
+    branch.phase +=
+        number *
+        0x6a09e667f3bcc909; // steps of the root of 2, which never fall in with those of spread_evenly
+    if (f->spec->payloads)
+        branch.next = (uint32_t)((branch.phase >> 32) * f->spec->payloads->n >> 32);
+    value_size_draw(&branch);
+    return branch;
 }
 
 static struct record_bytes key_draw(struct prep_feed *f, const struct prep *p)
@@ -181,7 +197,11 @@ static void feed_draw(struct prep_feed *f, const struct prep *p, struct record_b
         return;
     }
     uint8_t *text = f->scratch + spec->keys.largest;
-    fill_value(text, f->value_bytes, spec->compressible, spec->repeat ? spec->seed : sl_rand_u64(&f->rand));
+    uint64_t seed = spec->repeat ? spec->seed : sl_rand_u64(&f->rand);
+    if (spec->json)
+        events_write(text, f->value_bytes, seed);
+    else
+        fill_value(text, f->value_bytes, spec->compressible, seed);
     *value = record_bytes_make(text, f->value_bytes);
 }
 
@@ -276,32 +296,7 @@ void prep_free(struct prep *p)
     free(p->crcs);
     free(p->payload);
     free(p->value);
-    if (p->packed)
-        free(p->packed->p);
-    free(p->packed);
     free(p);
-}
-
-int prep_pack(struct prep *p, struct compress_ctx *ctx, unsigned codec)
-{
-    uint32_t n = p->ends[p->max_n];
-    size_t cap = compress_bound(codec, n);
-    struct prep_packed *k = calloc(1, sizeof(*k));
-    SL_ASSERT(!p->packed && codec != BATCH_CODEC_NONE);
-    if (k)
-        k->p = malloc(cap);
-    ssize_t len =
-        k && k->p ? compress_all(ctx, codec, COMPRESS_LEVEL_DEFAULT, p->records, n, k->p, cap) : -ENOMEM;
-    if (len < 0) {
-        if (k)
-            free(k->p);
-        free(k);
-        return (int)len;
-    }
-    k->len = (uint32_t)len;
-    k->crc = crc32c(0, k->p, k->len);
-    p->packed = k;
-    return 0;
 }
 
 // ---- headers ------------------------------------------------------------------------------------------------------
@@ -333,12 +328,6 @@ void prep_header_plain(const struct prep *p, uint32_t n, const struct prep_heade
 {
     SL_ASSERT(n >= 1 && n <= p->max_n);
     prep_header_known(n, h, p->crcs[n], p->ends[n], out);
-}
-
-void prep_header_packed(const struct prep *p, const struct prep_header *h, uint8_t *out)
-{
-    SL_ASSERT(p->packed);
-    prep_header_known(p->max_n, h, p->packed->crc, p->packed->len, out);
 }
 
 void prep_header_over(uint32_t n, const struct prep_header *h, const uint8_t *body, uint32_t len,

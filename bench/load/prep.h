@@ -10,10 +10,10 @@
 //   4  4  producer
 //   8  8  sequence: counts the records of this producer and partition, from 0 or, with --at, from a number of the run
 //  16  8  intended time: microseconds since the epoch, by the generator's clock
-// These differ per record, so stamped (and compressed) batches are copied and their CRC computed in full.
+// These differ per record, so stamped batches are copied and their CRC computed in full. For compressed batches, see pool.h.
 //
 // Where a few prepared batches cannot hold what was asked for, as with keys or payloads from a file, each batch has a prep of its own
-// that grows record by record. A payload's stamp is the value of the header PREP_STAMP_HEADER, and the payload stays intact.
+// that grows record by record. The stamp of a payload or of JSON is the value of the header PREP_STAMP_HEADER, so the value stays intact.
 //
 // A key is a number, in decimal digits if the shortest key has enough of them. The number decides its size, and its partition: the
 // remainder of its division by the topic's partitions.
@@ -37,12 +37,6 @@ struct prep_sizes {
     uint32_t smallest, largest;
 };
 
-// The full batch's records, compressed once.
-struct prep_packed {
-    uint8_t *p;
-    uint32_t len, crc;
-};
-
 struct prep {
     uint32_t max_n;                 // records of a full batch, >= 1; while it grows, one more than it has
     uint8_t *records;               // their encoded bytes
@@ -50,7 +44,6 @@ struct prep {
     uint32_t *crcs;                 // crcs[n]: CRC-32C of those bytes, unless it grows
     uint64_t *payload;              // payload[n]: key and value bytes of the first n
     uint32_t *value;                // value[i]: where record i's value begins, or its stamp header's
-    struct prep_packed *packed;     // NULL: not asked for
     struct batch_builder builder;   // owns `records`
     uint32_t cap;                   // of the arrays
     uint32_t partition, partitions; // whose keys it gets, of how many in the topic
@@ -63,6 +56,7 @@ struct prep_spec {
     uint32_t compressible; // per cent
     uint64_t seed;
     const struct payloads *payloads; // NULL: values are generated
+    bool json;                       // they are those of events.h
     bool stamp_header;
     bool
         keys_repeat; // several partitions have the same key, because a transaction has more partitions than there are keys
@@ -113,6 +107,9 @@ void prep_free(struct prep *p);
 // The feed of producer `index` of `n`, which begin at evenly spaced payloads. `spec` must outlive it.
 void prep_feed_init(struct prep_feed *f, const struct prep_spec *spec, uint32_t index, uint32_t n);
 void prep_feed_destroy(struct prep_feed *f);
+// A feed of other records, which `number` decides. Consecutive numbers begin at evenly spread sizes and payloads.
+// It borrows the memory of `f`, and is not destroyed.
+struct prep_feed prep_feed_branch(const struct prep_feed *f, uint64_t number);
 // Empties a prep and returns it; for NULL, a new one. `partition` is below prep_partitions_used.
 struct prep *prep_reset(struct prep *p, uint32_t partition, uint32_t partitions);
 // Appends records until it has `n` or is full, and returns whether it has `n`. The first one always fits.
@@ -120,12 +117,6 @@ bool prep_fill(struct prep *p, struct prep_feed *f, uint64_t n);
 
 // The header, CRC included, of a batch of the first n records (1..max_n), which follow it unchanged. Not for a prep that grows.
 void prep_header_plain(const struct prep *p, uint32_t n, const struct prep_header *h, uint8_t *out);
-
-// Compresses the full batch's records with a codec other than none. 0, -ENOMEM or -EIO.
-int prep_pack(struct prep *p, struct compress_ctx *ctx, unsigned codec);
-
-// The header of a full batch whose records are p->packed.
-void prep_header_packed(const struct prep *p, const struct prep_header *h, uint8_t *out);
 
 // The header of a batch of n records whose `len` bytes after the header are at `body`.
 void prep_header_over(uint32_t n, const struct prep_header *h, const uint8_t *body, uint32_t len,

@@ -29,6 +29,10 @@ enum { PACE_SLICE_NS = 20 * US, HOLD_NS = 50 * MS, INFLIGHT_UNORDERED = 1000, DR
 // the broker would work by turns, and neither would reach its limit.
 enum { COMPRESSED_PER_TURN = 32 << 10 };
 
+// Waking for each record was most of a fast paced load's CPU. Records that linger anyway are made and sent on a beat, which all producers
+// share. It is a small part of linger.ms and of late.ms. Latencies and the lateness include the wait for it.
+enum { BEATS_PER_LINGER = 25, BEATS_PER_LATE = 5, BEAT_MAX_NS = 200 * US, BEAT_RECORDS_MIN = 2 };
+
 static void pump(struct producer *p);
 
 // ---- answers ------------------------------------------------------------------------------------------------------
@@ -60,6 +64,7 @@ static void batch_acked(struct producer *p, const struct preq *q, const struct p
     s->acked_bytes += b->prep ? b->prep->payload[b->n] : BATCH_HEADER_SIZE + b->len;
     s->acked_wire += BATCH_HEADER_SIZE + b->len;
     s->batches++;
+    s->pooled += b->pooled;
     s->t_last_ack = now;
     batch_waited(p, b, now, &s->ack);
 }
@@ -332,12 +337,13 @@ static struct pbatch *full_batch(struct producer *p, struct ppart *part, int64_t
     const struct prep_feed before = p->feed;
     struct pbatch *b = batch_get(p, part);
     uint64_t left = p->limit ? p->limit - p->made : UINT64_MAX;
-    if (b->growing)
-        prep_fill(b->growing, &p->feed, left);
+    batch_fill(p, b, left);
     uint32_t n = (uint32_t)SL_MIN((uint64_t)b->prep->max_n, left);
     if (n == 0 || b->prep->ends[n] + BATCH_HEADER_SIZE > room) {
         p->feed = before;
         p->prep_turn--;
+        if (b->series)
+            pool_give_back(b->series);
         batch_put(p, b);
         return NULL;
     }
@@ -372,7 +378,7 @@ static struct preq *full_request(struct lane *l, uint64_t now)
         list_remove(n);
         list_push_back(&taken, n);
         room -= size;
-        if (b->growing && room < size) // the next one would probably be encoded in vain
+        if (b->growing && !b->series && room < size) // the next one would probably be encoded in vain
             break;
     }
     while ((n = list_pop_front(&taken)))
@@ -429,7 +435,7 @@ static void lane_fill(struct lane *l, uint64_t now)
 // Prepares one more record, if the batch has room for it.
 static bool batch_extend(struct producer *p, struct pbatch *b)
 {
-    return b->growing ? prep_fill(b->growing, &p->feed, b->n + 1) : b->n < b->prep->max_n;
+    return batch_fill(p, b, b->n + 1);
 }
 
 // Whether the partition's last batch takes the next record.
@@ -457,7 +463,7 @@ static struct ppart *part_choose(struct producer *p)
     return &p->parts[spread_next(&p->spread)];
 }
 
-static struct pbatch *open_batch(struct producer *p, struct ppart *part, uint64_t now)
+static struct pbatch *open_batch(struct producer *p, struct ppart *part, uint64_t due, uint64_t now)
 {
     struct list_node *last = list_last(&part->batches);
     struct pbatch *b = last ? list_entry(last, struct pbatch, node) : NULL;
@@ -467,7 +473,7 @@ static struct pbatch *open_batch(struct producer *p, struct ppart *part, uint64_
     SL_ASSERT(batch_extend(p, b));
     list_push_back(&part->batches, &b->node);
     list_remove(&part->lingering);
-    part->linger_at = now + p->linger_ns;
+    part->linger_at = SL_MAX(due, now - p->beat_ns) + p->linger_ns;
     if (p->linger_ns)
         list_push_back(&p->lingering, &part->lingering);
     return b;
@@ -476,7 +482,7 @@ static struct pbatch *open_batch(struct producer *p, struct ppart *part, uint64_
 static void record_add(struct producer *p, uint64_t due, uint64_t now)
 {
     struct ppart *part = part_choose(p);
-    struct pbatch *b = open_batch(p, part, now);
+    struct pbatch *b = open_batch(p, part, due, now);
     uint32_t size = b->prep->ends[b->n + 1] - b->prep->ends[b->n];
     p->held += size;
     p->sticky_bytes += size;
@@ -534,6 +540,8 @@ static void set_timer(struct producer *p, uint64_t now)
         at = SL_MAX(p->pace.next, now + PACE_SLICE_NS);
     if (n)
         at = SL_MIN(at, list_entry(n, struct ppart, lingering)->linger_at);
+    if (p->beat_ns && at != UINT64_MAX)
+        at = (at + p->beat_ns - 1) / p->beat_ns * p->beat_ns;
     if (!p->paced && !p->stopped && p->w->run->t_end)
         at = p->w->run->t_end;
     if (p->hold_until > now)
@@ -752,6 +760,7 @@ struct producer *producer_create(struct worker *w, uint32_t index)
     p->inflight_max = (uint32_t)plan->inflight;
     p->request_batches = REQ_BATCHES;
     p->prep_turn = index;
+    p->pool = w->run->pools[w->index];
     p->linger_ns = (uint64_t)(plan->linger_ms * 1e6);
     p->paced = plan->rate > 0;
     p->limit = (uint64_t)(plan->records / plan->producers) + (index < plan->records % plan->producers);
@@ -771,6 +780,14 @@ struct producer *producer_create(struct worker *w, uint32_t index)
     return p;
 }
 
+// `rate`: of one producer.
+static void beat_choose(struct producer *p, double rate)
+{
+    double ns = fmin(fmin((double)p->linger_ns / BEATS_PER_LINGER, p->plan->late_ms * MS / BEATS_PER_LATE),
+                     BEAT_MAX_NS);
+    p->beat_ns = rate * p->w->producers_n * ns / SECOND >= BEAT_RECORDS_MIN ? (uint64_t)ns : 0;
+}
+
 void producer_begin(struct producer *p)
 {
     struct run *run = p->w->run;
@@ -784,6 +801,7 @@ void producer_begin(struct producer *p)
         uint64_t shift = (uint64_t)(1e9 / p->plan->rate * p->index);
         pace_init(&p->pace, rate, run->t_begin + shift, p->plan->arrival == 1,
                   (uint64_t)p->plan->seed * 7919 + p->index);
+        beat_choose(p, rate);
         pace_pauses(&p->pace, (uint64_t)(p->plan->pause_every_s * 1e9), (uint64_t)(p->plan->pause_s * 1e9));
     }
     timer_set(p->w->r, &p->timer, run->t_begin);
@@ -795,6 +813,7 @@ void producer_set_rate(struct producer *p, double rate)
     uint64_t now = io_now_ns(reactor_io(p->w->r)), end = p->w->run->t_end;
     if (rate > 0) {
         pace_set_rate(&p->pace, rate, now);
+        beat_choose(p, rate);
     } else {
         p->load_end = end ? SL_MIN(end, now) : now;
         // With --at, what an outage has held up is still sent, so that one which ends within drain.s is measured in full.

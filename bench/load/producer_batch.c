@@ -2,7 +2,6 @@
 // under a header of their own; a request refers to them and copies none.
 #include "bench/load/producer_private.h"
 
-#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "bench/load/replay/player.h"
@@ -19,13 +18,23 @@ struct pbatch *batch_get(struct producer *p, struct ppart *part)
     b->part = part;
     b->n = 0;
     b->finished = false;
-    if (run->spec.growing)
+    b->series = p->pool ? pool_take(p->pool, (uint32_t)part->part->index) : NULL;
+    if (b->series)
+        b->prep = pool_records(b->series);
+    else if (run->spec.growing)
         b->prep = b->growing = prep_reset(b->growing, (uint32_t)part->part->index,
                                           run->cluster.topics[part->part->topic].parts_n);
     else
         b->prep = run->preps[p->prep_turn++ % run->preps_n];
     list_init(&b->node);
     return b;
+}
+
+bool batch_fill(struct producer *p, struct pbatch *b, uint64_t n)
+{
+    if (b->series)
+        return pool_fill(p->pool, b->series, n);
+    return b->growing ? prep_fill(b->growing, &p->feed, n) : n <= b->prep->max_n;
 }
 
 void batch_put(struct producer *p, struct pbatch *b)
@@ -71,11 +80,12 @@ static void batch_body(struct producer *p, struct pbatch *b)
     uint32_t n = b->prep->ends[b->n];
     uint8_t *records = b->prep->records;
     size_t bound = plan->compression ? compress_bound((unsigned)plan->compression, n) : 0;
-    uint32_t copied = plan->stamp && !b->growing ? n : 0;
+    bool stamped = p->w->run->stamped;
+    uint32_t copied = stamped && !b->growing ? n : 0;
     batch_own(b, copied + bound);
     if (copied)
         records = memcpy(b->own, records, n);
-    if (plan->stamp)
+    if (stamped)
         batch_stamp(p, b, records);
     b->body = records;
     b->len = n;
@@ -93,8 +103,6 @@ static void batch_finish_replayed(struct producer *p, struct pbatch *b, struct p
 {
     const struct run *run = p->w->run;
     const struct class_body *class = b->replayed.class;
-    int64_t due_us = (int64_t)(b->made / 1000) + run->wall_offset_us;
-    h.time_ms = due_us / 1000;
     h.attributes = b->replayed.codec | (p->transactional_id ? BATCH_ATTR_TRANSACTIONAL : 0);
     struct body body =
         class ? class->body
@@ -106,16 +114,36 @@ static void batch_finish_replayed(struct producer *p, struct pbatch *b, struct p
         prep_header_known(b->n, &h, class->crc, b->len, b->head);
     else
         prep_header_over(b->n, &h, b->body, b->len, b->head);
-    if (run->due_us)
-        atomic_store_explicit(&run->due_us[batch_crc(b->head) % RUN_DUE_SLOTS], (uint16_t)(due_us % 1000),
-                              memory_order_relaxed);
+}
+
+static void batch_finish_prepared(struct producer *p, struct pbatch *b, struct prep_header h)
+{
+    const struct pool_body *body = b->series ? pool_body(p->pool, b->series, b->n, &p->compressed) : NULL;
+    b->pooled = body != NULL;
+    if (body) {
+        b->body = body->bytes;
+        b->len = body->len;
+        prep_header_known(b->n, &h, body->crc, b->len, b->head);
+    } else if (p->w->run->stamped || p->plan->compression || b->growing) {
+        batch_body(p, b);
+        prep_header_over(b->n, &h, b->body, b->len, b->head);
+    } else {
+        b->body = b->prep->records;
+        b->len = b->prep->ends[b->n];
+        prep_header_plain(b->prep, b->n, &h, b->head);
+    }
 }
 
 static void batch_finish(struct producer *p, struct pbatch *b, int64_t wall_ms)
 {
     const struct plan *plan = p->plan;
+    const struct run *run = p->w->run;
     if (b->finished)
         return;
+    bool each_is_due = p->paced && b->prep;
+    const uint64_t *due = each_is_due ? b->due : &b->made;
+    if (run->dues || run->replay) // see dues.h
+        wall_ms = ((int64_t)(due[0] / 1000) + run->wall_offset_us) / 1000;
     b->finished = true;
     b->order = b->part->next_order++;
     struct prep_header h = {.time_ms = wall_ms,
@@ -124,23 +152,13 @@ static void batch_finish(struct producer *p, struct pbatch *b, int64_t wall_ms)
                             .sequence = p->id >= 0 ? b->part->sequence : BATCH_NO_SEQUENCE,
                             .attributes = (uint16_t)plan->compression};
     b->part->sequence = batch_sequence_add(b->part->sequence, (int32_t)b->n);
-    if (!b->prep) {
+    if (b->prep)
+        batch_finish_prepared(p, b, h);
+    else
         batch_finish_replayed(p, b, h);
-        return;
-    }
-    const struct prep_packed *packed = b->n == b->prep->max_n && !plan->stamp ? b->prep->packed : NULL;
-    if (packed) {
-        b->body = packed->p;
-        b->len = packed->len;
-        prep_header_packed(b->prep, &h, b->head);
-    } else if (plan->stamp || plan->compression || b->growing) {
-        batch_body(p, b);
-        prep_header_over(b->n, &h, b->body, b->len, b->head);
-    } else {
-        b->body = b->prep->records;
-        b->len = b->prep->ends[b->n];
-        prep_header_plain(b->prep, b->n, &h, b->head);
-    }
+    if (run->dues)
+        dues_note(run->dues, dues_key(b->head, (uint32_t)(b->part->part - run->cluster.parts)), due,
+                  each_is_due ? b->n : 1);
 }
 
 void part_renumber(struct producer *p, struct ppart *part)

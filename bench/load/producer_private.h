@@ -12,8 +12,9 @@ struct lane;
 struct pbatch {
     struct list_node node; // on ppart->batches, or free
     struct ppart *part;
-    const struct prep *prep; // NULL in a replay
-    struct prep *growing;    // if batches grow: `prep`, which is its own
+    const struct prep *prep;    // NULL in a replay
+    struct pool_series *series; // if it is from the pool: `prep` is this one's
+    struct prep *growing;       // else, if batches grow: `prep`, which is its own
     struct due_batch replayed;
     uint32_t n, n_cap;
     uint64_t *due; // paced: of each record
@@ -22,6 +23,7 @@ struct pbatch {
     const uint8_t *body;
     uint32_t len;
     bool finished;        // has its header, and so its sequence
+    bool pooled;          // its body is the pool's
     bool again;           // the response says to try again
     uint64_t order;       // among the batches of its partition
     uint64_t first_stamp; // the sequence in its first record's stamp
@@ -89,11 +91,13 @@ struct producer {
     uint32_t owed, batch_records; // if so: of all partitions; the most that a batch has had
     struct lane **lanes;
     uint32_t lanes_n;
+    struct pool *pool;     // its worker's; NULL: none
     struct prep_feed feed; // if batches grow
     struct pace pace;
     struct timer timer;
     struct list_node lingering, batches_free, reqs_free;
     uint64_t linger_ns, held, made, limit; // limit: records to make in all
+    uint64_t beat_ns;                      // its timer fires at multiples of it; 0: at any time
     uint64_t blocked_until;                // records due before it were held up by the broker, not by us
     uint64_t hold_until;                   // batches to be sent again wait for it
     uint64_t load_end;                     // ns, once the conductor has ended a paced load
@@ -110,6 +114,9 @@ static inline uint32_t batch_held(const struct pbatch *b)
 
 // producer_batch.c. An empty batch of the partition, from the free ones, on the next prep in turn.
 struct pbatch *batch_get(struct producer *p, struct ppart *part);
+
+// Prepares its records until there are `n`, and returns whether it has room for so many.
+bool batch_fill(struct producer *p, struct pbatch *b, uint64_t n);
 
 // Back to the free ones; its bytes are no longer held.
 void batch_put(struct producer *p, struct pbatch *b);

@@ -186,6 +186,11 @@ static void produce_text(const struct conduct *c, FILE *out)
     if (c->run->plan->compression && s->acked_wire)
         fprintf(out, "compressed to %.1f MB on the wire: %.2f to 1\n", (double)s->acked_wire / 1e6,
                 (double)s->acked_bytes / (double)s->acked_wire);
+    if (s->pooled)
+        fprintf(out,
+                "pool       %.0f %% of the batches came from a pool, whose records repeat and are compressed "
+                "once\n",
+                100 * (double)s->pooled / (double)s->batches);
     hist_text(c, "latency", &s->ack, out);
     hist_text(c, "service", &s->service, out);
     hist_text(c, "late", &s->late, out);
@@ -245,9 +250,9 @@ static void groups_text(const struct conduct *c, FILE *out)
 }
 
 // Only then are the bytes of their keys and values known.
-static bool parses_records(const struct plan *p)
+static bool parses_records(const struct run *run)
 {
-    return p->stamp || p->verify == PLAN_VERIFY_RECORDS;
+    return (run->plan->stamp && !run->dues) || run->plan->verify == PLAN_VERIFY_RECORDS;
 }
 
 static void consume_text(const struct conduct *c, FILE *out)
@@ -259,7 +264,7 @@ static void consume_text(const struct conduct *c, FILE *out)
     fprintf(out, "consumed   %llu records, %.1f MB in %.3f s: %.1f MB/s, %.0f records/s; verified %s; ",
             (unsigned long long)s->read, mb, t, rate(mb, t), rate((double)s->read, t),
             verified[c->run->plan->verify]);
-    if (parses_records(c->run->plan))
+    if (parses_records(c->run))
         fprintf(out, "%.1f MB of keys and values, the other ", (double)s->read_bytes / 1e6);
     fputs("MB as on the wire\n", out);
     if (s->catchup)
@@ -536,13 +541,14 @@ static void rates_json(const struct conduct *c, struct sbuf *out)
     json_put_uint(out, "wire_bytes", s->acked_wire);
     json_put_uint(out, "requests", s->requests);
     json_put_uint(out, "batches", s->batches);
+    json_put_uint(out, "pooled_batches", s->pooled);
     json_put_fixed(out, "seconds", tp, 6);
     json_put_fixed(out, "mb_per_s", rate((double)s->acked_bytes / 1e6, tp), 3);
     json_put_fixed(out, "records_per_s", rate((double)s->acked, tp), 1);
     sbuf_putc(out, '}');
     json_open(out, "consumed", '{');
     json_put_uint(out, "records", s->read);
-    if (parses_records(c->run->plan))
+    if (parses_records(c->run))
         json_put_uint(out, "bytes", s->read_bytes);
     json_put_uint(out, "wire_bytes", s->read_wire);
     json_put_uint(out, "fetches", s->fetches);

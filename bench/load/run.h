@@ -11,11 +11,13 @@
 #include "bench/load/checks.h"
 #include "bench/load/cost/cost.h"
 #include "bench/load/cover.h"
+#include "bench/load/dues.h"
 #include "engine/client/link.h"
 #include "bench/load/existing.h"
 #include "bench/load/outstanding.h"
 #include "bench/load/pace.h"
 #include "bench/load/plan.h"
+#include "bench/load/pool.h"
 #include "bench/load/prep.h"
 #include "bench/load/redial.h"
 #include "bench/load/scrape.h"
@@ -27,7 +29,7 @@
     "so the figures measure that quota: `sluice quota list` shows it. To lift it, give `sluice quota set` "  \
     "both --user (ANONYMOUS without authentication) and --client-id " LOAD_CLIENT_ID
 #define LOAD_CLIENT_ID "sluice-bench" // in each request
-enum { RUN_THREADS_MAX = 16, RUN_PREPS_MAX = 64, RUN_KEYS = 128, RUN_DUE_SLOTS = 1 << 18 };
+enum { RUN_THREADS_MAX = 16, RUN_PREPS_MAX = 64, RUN_KEYS = 128 };
 
 struct topic {
     char name[256];
@@ -70,6 +72,7 @@ struct cluster {
     char product[192];           // about_product; empty: unknown
     char settings[512];          // of the first topic (existing_settings); empty: unknown
     struct existing_syncs syncs; // of the load's writes
+    struct pool_facts facts;     // of its topics
     uint32_t replicas;           // the fewest that a partition has
     uint32_t
         default_replicas; // of the cluster, if the topic is the benchmark's own and `replication` was not given; else 0
@@ -100,8 +103,10 @@ struct run {
     const struct plan *plan;
     struct link_security *security;
     const struct replay *replay; // NULL: the plan's keys make the load
-    // A replay's records carry no stamps. A batch's timestamp is its due time, and here, by its CRC, are that time's microseconds.
-    _Atomic uint16_t *due_us;
+    struct dues
+        *dues; // for end-to-end times, where records carry no stamps: in a replay, and from a pool. Else NULL
+    bool stamped;                        // records carry stamps
+    struct pool *pools[RUN_THREADS_MAX]; // each is its worker's; NULL: none
     struct cluster cluster;
     struct reactor_group *group;
     struct prep *preps[RUN_PREPS_MAX];
@@ -150,6 +155,7 @@ struct worker {
     struct arena arena;
     struct compress_ctx pack;
     struct decompress_ctx unpack;
+    uint64_t *dues; // room for dues_find, if the run has dues
 };
 
 // Something was acknowledged: keeps the longest time without it.

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "bench/load/replay/player.h"
+#include "engine/base/must.h"
 #include "engine/base/time_units.h"
 
 enum { WATCH_NS = 100 * MS };
@@ -224,6 +225,7 @@ struct worker *worker_create(struct run *run, uint32_t reactor)
     stats_init(&w->now);
     arena_init(&w->arena, 0);
     w->view = view_create(w);
+    w->dues = run->dues ? must_calloc(DUES_BATCH_MAX, sizeof(*w->dues)) : NULL;
     w->producers = calloc((size_t)p->producers + 1, sizeof(struct producer *));
     w->consumers = calloc((size_t)all + 1, sizeof(struct consumer *));
     w->committers = calloc((size_t)p->committers + 1, sizeof(struct committer *));
@@ -249,6 +251,7 @@ void worker_destroy(struct worker *w)
     for (uint32_t i = 0; i < w->transactors_n; i++)
         transactor_destroy(w->transactors[i]);
     view_destroy(w->view);
+    free(w->dues);
     free(w->committers);
     free(w->transactors);
     free(w->producers);

@@ -183,14 +183,14 @@ static void unread_records_count_until_the_end(void **state)
         hist_init(&exact);
         for (uint64_t due = begin, i = 0; due < end; due += GAP, i++) {
             outstanding_expect(writer, due, 1);
-            outstanding_read(reader, due, due + LATENCY);
+            outstanding_read(reader, due, due + LATENCY, 1);
             if (due < from || i % 3)
-                outstanding_read(reader, due, due + LATENCY);
+                outstanding_read(reader, due, due + LATENCY, 1);
             else if (due >= ZERO)
                 hist_record(&exact, now - due);
         }
-        outstanding_read(reader, begin - 1, now); // the stamps of other runs
-        outstanding_read(reader, UINT64_MAX, now);
+        outstanding_read(reader, begin - 1, now, 1); // the stamps of other runs
+        outstanding_read(reader, UINT64_MAX, now, 1);
         outstanding_merge(writer, reader);
         outstanding_count_unread(writer, end, now, &counted, t);
         timeline_merge(merged, t);

@@ -10,7 +10,6 @@
 #include <string.h>
 
 #include "bench/load/prep.h"
-#include "engine/batch/compress.h"
 
 static struct prep_spec spec_of(const char *values, const char *keys, uint32_t batch)
 {
@@ -87,44 +86,6 @@ static void a_batch_is_as_full_as_asked_for(void **state)
     prep_free(p);
 }
 
-static void packed_batches_hold_the_same_records(void **state)
-{
-    struct prep_spec s = spec_of("500", "0", 32768);
-    (void)state;
-    for (unsigned codec = BATCH_CODEC_GZIP; codec < BATCH_CODEC_COUNT; codec++) {
-        struct prep *p = prep_make(&s);
-        struct compress_ctx c = {0};
-        struct decompress_ctx d = {0};
-        struct decompressor dec;
-        const struct prep_header h = {
-            .time_ms = 1, .producer_id = -1, .sequence = -1, .epoch = -1, .attributes = (uint16_t)codec};
-        uint8_t head[BATCH_HEADER_SIZE], *b, *plain = malloc(65536);
-        size_t n = 0;
-        ssize_t k;
-        assert_non_null(plain);
-        assert_int_equal(prep_pack(p, &c, codec), 0);
-        prep_header_packed(p, &h, head);
-        b = malloc(sizeof(head) + p->packed->len);
-        memcpy(b, head, sizeof(head));
-        memcpy(b + sizeof(head), p->packed->p, p->packed->len);
-        assert_true(batch_crc_ok(b));
-        assert_int_equal(batch_attr_codec(batch_attributes(b)), codec);
-        assert_int_equal(batch_record_count(b), p->max_n);
-        assert_int_equal(decompressor_init(&dec, &d, codec, b + sizeof(head), p->packed->len, 0), 0);
-        while ((k = decompressor_next(&dec, plain + n, 65536 - n)) > 0)
-            n += (size_t)k;
-        assert_int_equal(k, 0);
-        assert_int_equal(n, p->ends[p->max_n]);
-        assert_memory_equal(plain, p->records, n);
-        decompressor_destroy(&dec);
-        decompress_ctx_destroy(&d);
-        compress_ctx_destroy(&c);
-        free(plain);
-        free(b);
-        prep_free(p);
-    }
-}
-
 static void stamps_come_back(void **state)
 {
     uint8_t value[PREP_STAMP_SIZE];
@@ -173,11 +134,8 @@ static void sizes_as_text(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_prefix_is_a_batch),
-        cmocka_unit_test(a_batch_is_as_full_as_asked_for),
-        cmocka_unit_test(packed_batches_hold_the_same_records),
-        cmocka_unit_test(stamps_come_back),
-        cmocka_unit_test(header_over_foreign_bytes),
+        cmocka_unit_test(every_prefix_is_a_batch), cmocka_unit_test(a_batch_is_as_full_as_asked_for),
+        cmocka_unit_test(stamps_come_back),        cmocka_unit_test(header_over_foreign_bytes),
         cmocka_unit_test(sizes_as_text),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
