@@ -33,6 +33,9 @@ void about_hide_secrets(const char *word, struct sbuf *out)
 {
     const char *secret = secret_value(word), *end = secret ? secret : word + strlen(word);
     const char *scheme = strstr(word, "://"), *equals = strchr(word, '='), *at = strrchr(word, '@');
+    if (scheme &&
+        memchr(word, '@', (size_t)(scheme - word))) // An earlier address of a list has a password too.
+        scheme = NULL;
     const char *user = scheme ? scheme + 3 : equals ? equals + 1 : word;
     if (at && user < at && user < end && (scheme || memchr(user, ':', (size_t)(at - user)))) {
         sbuf_printf(out, "%.*s***", (int)(user - word), word);

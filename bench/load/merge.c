@@ -28,6 +28,8 @@ struct merge {
     struct row_hists *hists;
     const char *first, *names[PLAN_GENERATORS_MAX]; // of the files; by generator
     bool hosts_differ, seconds_differ;
+    struct cost cost;                  // as one generator saw it
+    double cost_seconds;               // for how long
     struct hist latency, e2e, earlier; // scratch
 };
 
@@ -142,6 +144,7 @@ static const char *read_result(const struct json *j, struct result *out)
     c->unsent = read_count(&r, j, "unsent", PARTIAL_COUNT_MAX);
     c->acked_all = read_count(&r, totals, "acked", PARTIAL_COUNT_MAX);
     c->read_all = read_count(&r, totals, "read", PARTIAL_COUNT_MAX);
+    c->cost = cost_read_json(json_member(j, "cost"));
     if (payloads) {
         out->run.payloads.n = (uint32_t)read_count(&r, payloads, "count", UINT32_MAX);
         out->run.payloads.bytes = (uint32_t)read_count(&r, payloads, "bytes", UINT32_MAX);
@@ -198,6 +201,16 @@ static void add_totals(struct merge *m, const struct conduct *c)
     sum->acked_all += c->acked_all;
     sum->read_all += c->read_all;
     sum->unacknowledged |= c->unacknowledged;
+}
+
+// Every generator reads the same brokers, so their costs must not be added. The one that measured for longest counts.
+static void choose_cost(struct merge *m, const struct conduct *c)
+{
+    double seconds = report_work(c).seconds;
+    if (c->cost.state < m->cost.state || (c->cost.state == m->cost.state && seconds <= m->cost_seconds))
+        return;
+    m->cost = c->cost;
+    m->cost_seconds = seconds;
 }
 
 // Makes both `h` and `kept` the sum of the two.
@@ -274,6 +287,7 @@ static int add_result(struct merge *m, const char *name, const struct json *j, c
     }
     int64_t generator = r->plan->generator;
     m->names[generator] = name;
+    choose_cost(m, &r->conduct);
     if (m->sum) {
         add_totals(m, &r->conduct);
         result_free(r);
@@ -319,6 +333,15 @@ static void count_backlog(struct conduct *c)
     c->unread = (uint64_t)SL_MIN(SL_MAX(backlog, 0.0), (double)PARTIAL_COUNT_MAX);
 }
 
+static void finish_cost(const struct merge *m, struct conduct *c)
+{
+    struct cost_work work = report_work(c);
+    c->cost = m->cost;
+    if (c->cost.state == COST_KNOWN && m->cost_seconds < 0.95 * work.seconds)
+        cost_set_unknown(&c->cost, "the generator that read the brokers ended before the others");
+    cost_divide(&c->cost, work);
+}
+
 const struct conduct *merge_finish(struct merge *m, const char *require, char *err, size_t cap)
 {
     struct conduct *c = &m->sum->conduct;
@@ -334,6 +357,7 @@ const struct conduct *merge_finish(struct merge *m, const char *require, char *e
     p->generator = 0;
     SL_ASSERT(!require[0] || plan_set(p, "require", require, err, cap) == 0);
     count_backlog(c);
+    finish_cost(m, c);
     conduct_warn(c);
     checks_run(c);
     if (m->seconds_differ && !p->records && c->run->t_end != 0)

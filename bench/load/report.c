@@ -1,6 +1,7 @@
 // What the run says at its end: text for people, JSON for perf/compare.
 #include "bench/load/run.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "bench/load/bounds.h"
@@ -133,6 +134,54 @@ double report_replayed(const struct conduct *c)
     uint64_t skipped = c->total.skipped + c->drained.skipped;
     uint64_t missed = skipped + c->total.overdue + c->drained.overdue;
     return missed ? 1 - (double)missed / (double)(c->made_all + skipped) : 1;
+}
+
+struct cost_work report_work(const struct conduct *c)
+{
+    const struct plan *p = c->run->plan;
+    bool writes = plan_writes(p);
+    struct cost_work work = {.seconds = c->stuck ? c->seconds : report_seconds(c, writes),
+                             .of_offsets = p->committers > 0};
+    if (p->generators > 1 && !c->generators)
+        return work;
+    work.records = (double)(writes ? c->total.acked : c->total.read);
+    work.bytes = p->committers ? 0 : (double)(writes ? c->total.acked_bytes : c->total.read_wire);
+    return work;
+}
+
+// Some records are always under way, and a short stall at the end belongs to the latency. So `done` has to lack 3 % of `due`, and also
+// half a second's worth beyond `wait_ms`.
+static double share_if_behind(const struct conduct *c, double done, double due, double wait_ms)
+{
+    const struct plan *p = c->run->plan;
+    double seconds = report_seconds(c, true);
+    if ((p->rate <= 0 && !p->recorded) || c->steps_n || c->run->effects || c->interrupted ||
+        c->failed[CHECK_CPU][0] || c->failed[CHECK_SCHEDULE][0] || due <= 0 || seconds <= 0)
+        return 1;
+    double slack = due * fmax(1 - REPLAYED_ENOUGH, (0.5 + wait_ms / 1e3) / seconds);
+    return due - done > slack + (double)(p->committers ? p->commit_offsets : 1) ? done / due : 1;
+}
+
+double report_carried(const struct conduct *c)
+{
+    const struct plan *p = c->run->plan;
+    if (p->transactors) { // The rate counts transactions, and chance may have made four deviations fewer of them due.
+        double mean = p->rate * report_seconds(c, true);
+        return share_if_behind(c, (double)c->total.requests, mean - (p->arrival ? 4 * sqrt(mean) : 0), 0);
+    }
+    // No record is made while buffer.bytes is used up, so only an even pace says exactly how many were due.
+    bool even = !p->recorded && !p->arrival && p->pause_s <= 0 && !p->records && p->generators <= 1;
+    double due = even ? p->rate * c->seconds : (double)(c->total.made + c->unsent);
+    return share_if_behind(c, (double)c->total.acked, due, p->linger_ms);
+}
+
+double report_read_share(const struct conduct *c)
+{
+    const struct plan *p = c->run->plan;
+    if (!p->consumers || !p->producers || p->recorded || p->generators > 1)
+        return 1;
+    return share_if_behind(c, (double)c->total.read, (double)c->total.acked * (double)p->subscriptions,
+                           p->fetch_min > 1 ? (double)p->fetch_wait_ms : 0);
 }
 
 static double postponed_ms(const struct conduct *c)
@@ -315,6 +364,17 @@ static void load_text(const struct conduct *c, FILE *out)
                 (double)payloads->bytes / payloads->n);
 }
 
+static void brokers_text(const struct conduct *c, FILE *out)
+{
+    struct sbuf text = {0}, limit = {0};
+    cost_text(&c->cost, false, &text);
+    fprintf(out, "cost       %s\n", sbuf_cstr(&text));
+    if (cost_limit_text(&c->cost, &limit))
+        fprintf(out, "limits     %s\n", sbuf_cstr(&limit));
+    sbuf_free(&text);
+    sbuf_free(&limit);
+}
+
 static void report_text(const struct conduct *c, FILE *out)
 {
     const struct plan *p = c->run->plan;
@@ -338,6 +398,7 @@ static void report_text(const struct conduct *c, FILE *out)
     if (c->steps_n)
         fprintf(out, "ramp       %.0f records/s with p99 <= %g ms\n", c->ramp_best, p->ramp_p99_ms);
     scrape_text(&c->before, &c->after, out);
+    brokers_text(c, out);
     fprintf(out, "generator  %.2f s of CPU, %.3f s a GB\n", c->cpu_s, cpu_per_gb(c));
     if (c->run->effects)
         effects_text(c->run->effects, out);
@@ -624,6 +685,7 @@ void report_json(const struct conduct *c, struct sbuf *out)
     json_put_fixed(out, "generator_cpu_s_per_gb", cpu_per_gb(c), 6);
     json_put_fixed(out, "generator_busy", c->busiest.busy, 3);
     json_put_bool(out, "generator_late", report_was_late(c));
+    cost_json(&c->cost, "cost", out);
     rates_json(c, out);
     modes_json(c, out);
     hist_json(c, "latency_us", &c->total.ack, out);
@@ -642,7 +704,7 @@ void report_json(const struct conduct *c, struct sbuf *out)
     json_put_raw(out, "recovered", c->interrupted ? NULL : report_recovered(c) ? "true" : "false");
     events_json(c, out);
     scrape_json(&c->before, &c->after, out);
-    if (c->steps_n)
+    if (c->steps_n || c->searched)
         steps_json(c, out);
     outcome_json(c, out);
     series_json(c, out);

@@ -52,7 +52,7 @@ struct node {
 };
 
 struct group {
-    char name[32];
+    char name[40];
     uint32_t node; // its coordinator's place among the nodes
 };
 
@@ -98,6 +98,7 @@ struct cluster {
 
 struct worker;
 struct replay;
+struct meter;
 
 struct run {
     const struct plan *plan;
@@ -267,6 +268,7 @@ void member_destroy(struct member *m);
 void member_group(const struct plan *p, uint32_t subscription, char *out, size_t cap);
 
 // committer.c
+void committer_group(const struct plan *p, uint32_t index, char *out, size_t cap); // as member_group
 struct committer *committer_create(struct worker *w, uint32_t index);
 void committer_begin(struct committer *c);
 void committer_stop(struct committer *c);       // makes no more
@@ -317,16 +319,21 @@ struct conduct {
     uint32_t rows_n;
     struct sbuf partial_rows; // with plan.start_ms: the rows as partial.h writes them
     char clock_warning[192], quota_warning[320], replicas_warning[640], fetch_warning[128];
-    struct {
+    struct conduct_step {
         double rate, achieved;
         uint64_t p50, p99, p999, max;
         bool good;
-    } steps[64]; // ramp
+        uint32_t marks[2]; // the meter's
+        struct cost_work work;
+    } steps[256]; // of a ramp
     uint32_t steps_n;
     double ramp_best;
+    bool searched; // these three are those of a whole search, of which this run was the latest step
     uint64_t acked_all, read_all, made_all; // of the whole run
     struct scrape before, after;            // the broker's stages around the measured time
-    struct cost cost;                       // the brokers' own, over the measured time
+    struct cost cost;    // the brokers' own, over the measured time; in a ramp, at ramp_best
+    struct meter *meter; // that reads it, or NULL
+    uint32_t marks[2];   // the meter's, around that time
     uint64_t unsent;     // records that were due, and found buffer.bytes used up until the end
     uint64_t unread;     // the backlog when drain.s was over
     bool unacknowledged; // records were, by then
@@ -363,6 +370,12 @@ void report_alarms(const struct conduct *c, struct sbuf *out);
 // Of a replay's records, the share that was sent in time. Below REPLAYED_ENOUGH the cluster did not carry the recorded load.
 #define REPLAYED_ENOUGH 0.97
 double report_replayed(const struct conduct *c);
+// What the brokers did in the measured time. One of several generators knows only how long that was.
+struct cost_work report_work(const struct conduct *c);
+// The share of a paced load that was acknowledged in the measured time, and the share of that which its consumers read. Each is 1
+// unless the run fell clearly behind, and neither the generator nor a command was the cause.
+double report_carried(const struct conduct *c);
+double report_read_share(const struct conduct *c);
 void report_json(const struct conduct *c, struct sbuf *out);
 // Why the run failed, or NULL. It lives as long as `c`.
 const char *report_fault(const struct conduct *c);

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "engine/base/json_write.h"
+#include "engine/base/text.h"
 
 // ---- parsing ------------------------------------------------------------------------------------------------------
 static struct scrape_stage *stage_of(struct scrape *s, const char *api, const char *stage)
@@ -46,22 +47,30 @@ void scrape_parse(const char *text, struct scrape *out)
 }
 
 // ---- fetching -----------------------------------------------------------------------------------------------------
-int scrape_fetch(const char *address, struct scrape *out, char *err, size_t cap)
+int scrape_fetch(const char *address, const char *query, const _Atomic bool *cancel, struct sbuf *page,
+                 char *err, size_t cap)
 {
-    char url[600];
-    struct sbuf page = {0};
-    const char *colon = strrchr(address, ':');
-    if (http_url_ok(address))
-        snprintf(url, sizeof(url), "%s/metrics", address);
-    else if (*address != '[' && colon != strchr(address, ':')) // IPv6 without brackets
-        snprintf(url, sizeof(url), "http://[%.*s]%s/metrics", (int)(colon - address), address, colon);
+    char url[1024];
+    const char *colon = strrchr(address, ':'), *path = text_ends_with(address, "/metrics") ? ""
+                                                       : text_ends_with(address, "/")      ? "metrics"
+                                                                                           : "/metrics";
+    if (http_url_ok(address) && strchr(address, '?'))
+        snprintf(url, sizeof(url), "%s", address);
+    else if (http_url_ok(address))
+        snprintf(url, sizeof(url), "%s%s%s", address, path, query);
+    else if (!strpbrk(address, "[@") && colon != strchr(address, ':')) // IPv6 without brackets
+        snprintf(url, sizeof(url), "http://[%.*s]%s%s%s", (int)(colon - address), address, colon, path,
+                 query);
     else
-        snprintf(url, sizeof(url), "http://%s%s/metrics", colon == address ? "localhost" : "", address);
-    struct http_request q = {
-        .url = url, .response_max = 16u << 20, .connect_ms = 2000, .total_ms = 4000, .proxy = ""};
-    int status = http_send(&q, &page, err, cap);
-    scrape_parse(status == 200 ? sbuf_cstr(&page) : "", out);
-    sbuf_free(&page);
+        snprintf(url, sizeof(url), "http://%s%s%s%s", colon == address ? "localhost" : "", address, path,
+                 query);
+    struct http_request q = {.url = url,
+                             .response_max = 16u << 20,
+                             .connect_ms = 2000,
+                             .total_ms = 10000,
+                             .cancel = cancel,
+                             .proxy = ""};
+    int status = http_send(&q, page, err, cap);
     if (status <= 0 || status == 200)
         return SL_MIN(status, 0);
     snprintf(err, cap, "HTTP status %d", status);

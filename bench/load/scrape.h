@@ -25,8 +25,10 @@ struct scrape {
 // Takes the stage rows out of a page in Prometheus' text format.
 void scrape_parse(const char *text, struct scrape *out);
 
-// GET /metrics from "host:port", ":port" or "https://host:port", blocking for four seconds at most. 0, or -errno with `err`.
-int scrape_fetch(const char *address, struct scrape *out, char *err, size_t cap);
+// Appends the page /metrics of "host:port", ":port" or "https://host:port", blocking for ten seconds at most. `query` begins with
+// its question mark. A URL that has a query of its own is used as it is. `cancel` is as in struct http_request. 0, or -errno with `err`.
+int scrape_fetch(const char *address, const char *query, const _Atomic bool *cancel, struct sbuf *page,
+                 char *err, size_t cap);
 
 // Values that `after` has beyond `before`: how many, and the upper bound of the bucket of a percentile (0: none).
 uint64_t scrape_count(const struct scrape *before, const struct scrape *after, uint32_t stage);

@@ -28,25 +28,43 @@ static uint64_t stat_field(const char *line, int field)
     return p ? strtoull(p, NULL, 10) : 0;
 }
 
+static void read_stat(const char *path, struct process_usage *u)
+{
+    char line[1024];
+    FILE *f = fopen(path, "re");
+    if (!f)
+        return;
+    if (fgets(line, sizeof(line), f)) {
+        uint64_t booted = clock_ns(CLOCK_REALTIME) - clock_ns(CLOCK_BOOTTIME);
+        u->resident_bytes = stat_field(line, STAT_RSS) * (uint64_t)sysconf(_SC_PAGESIZE);
+        u->threads = stat_field(line, STAT_THREADS);
+        u->started_s =
+            (booted + stat_field(line, STAT_START) * (SECOND / (uint64_t)sysconf(_SC_CLK_TCK))) / SECOND;
+    }
+    (void)fclose(f);
+}
+
 struct process_usage process_usage_now(void)
 {
     struct process_usage u = {.cpu_ns = clock_ns(CLOCK_PROCESS_CPUTIME_ID)};
     struct rusage r;
-    char line[1024];
     if (!getrusage(RUSAGE_SELF, &r)) {
         u.disk_read_bytes = (uint64_t)r.ru_inblock * BLOCK_BYTES;
         u.disk_written_bytes = (uint64_t)r.ru_oublock * BLOCK_BYTES;
     }
-    FILE *f = fopen("/proc/self/stat", "re");
-    if (!f)
+    read_stat("/proc/self/stat", &u);
+    return u;
+}
+
+struct process_usage process_usage_of(int pid)
+{
+    struct process_usage u = {0};
+    char path[32];
+    clockid_t clock;
+    if (clock_getcpuclockid(pid, &clock))
         return u;
-    if (fgets(line, sizeof(line), f)) {
-        uint64_t booted = clock_ns(CLOCK_REALTIME) - clock_ns(CLOCK_BOOTTIME);
-        u.resident_bytes = stat_field(line, STAT_RSS) * (uint64_t)sysconf(_SC_PAGESIZE);
-        u.threads = stat_field(line, STAT_THREADS);
-        u.started_s =
-            (booted + stat_field(line, STAT_START) * (SECOND / (uint64_t)sysconf(_SC_CLK_TCK))) / SECOND;
-    }
-    (void)fclose(f);
+    u.cpu_ns = clock_ns(clock);
+    (void)snprintf(path, sizeof(path), "/proc/%d/stat", pid);
+    read_stat(path, &u);
     return u;
 }

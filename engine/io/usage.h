@@ -13,5 +13,7 @@ struct process_usage {
 };
 
 struct process_usage process_usage_now(void);
+// Of any process on this machine, without the disks' bytes. All zeros if there is none.
+struct process_usage process_usage_of(int pid);
 
 #endif

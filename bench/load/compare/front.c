@@ -244,7 +244,7 @@ static void cost_notes(const struct compare_rows *r, const struct cost costs[2],
     bool none = costs[0].state == COST_NOT_ASKED && costs[!c->alone].state == COST_NOT_ASKED;
     struct sbuf text = {0};
     for (uint32_t side = 0; side < compare_sides(c); side++) {
-        if (none ? first && !side : costs[side].state != COST_KNOWN) {
+        if (none ? first && !side : costs[side].state != COST_KNOWN || costs[side].exporter_cores > 0) {
             sbuf_printf(&text, "The cost%s%s is ", none ? "" : " of ", none ? "" : front_letter(c, side));
             cost_text(&costs[side], !c->alone, &text);
             sbuf_puts(&text, text_ends_with(sbuf_cstr(&text), ".") ? "\n" : ".\n");

@@ -1,14 +1,17 @@
 #include "bench/load/cost/cost.h"
 
 #include <math.h>
+#include <stdarg.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/json.h"
 #include "engine/base/json_write.h"
 #include "engine/base/must.h"
+#include "engine/base/text.h"
 
-// From this share on, requests queue for a thread or a disk.
-#define RAN_OUT 0.85
+static const char *const STATES[] = {"not_measured", "unknown", "known"};
 
 static const struct {
     const char *name, *member;
@@ -24,6 +27,33 @@ static const struct {
 static bool is_share(enum cost_figure figure)
 {
     return figure == COST_THREAD_SHARE || figure == COST_DISK_SHARE;
+}
+
+void cost_set(struct cost *cost, enum cost_figure figure, double value)
+{
+    cost->has[figure] = true;
+    cost->figures[figure] = value;
+}
+
+void cost_set_unknown(struct cost *cost, const char *fmt, ...)
+{
+    va_list ap;
+    va_start(ap, fmt);
+    (void)vsnprintf(cost->why, sizeof(cost->why), fmt, ap);
+    va_end(ap);
+    cost->state = COST_UNKNOWN;
+    memset(cost->has, 0, sizeof(cost->has));
+}
+
+void cost_divide(struct cost *cost, struct cost_work work)
+{
+    double cpu_s = cost->figures[COST_CORES] * work.seconds;
+    cost->of_offsets = work.of_offsets;
+    cost->has[COST_US_PER_RECORD] = cost->has[COST_MS_PER_MB] = false;
+    if (cost->has[COST_CORES] && work.records > 0)
+        cost_set(cost, COST_US_PER_RECORD, cpu_s * 1e6 / work.records);
+    if (cost->has[COST_CORES] && work.bytes > 0)
+        cost_set(cost, COST_MS_PER_MB, cpu_s * 1e3 / (work.bytes / 1e6));
 }
 
 static int by_value(const void *a, const void *b)
@@ -56,6 +86,8 @@ struct cost cost_median(const struct cost *rounds, uint32_t n)
     for (const struct cost *round = rounds; round < rounds + n; round++) {
         double distance = fabs(round->figures[COST_THREAD_SHARE] - out.figures[COST_THREAD_SHARE]);
         out.brokers = SL_MAX(out.brokers, round->brokers);
+        out.exporter_cores = fmax(out.exporter_cores, out.has[COST_CORES] ? round->exporter_cores : 0);
+        out.of_offsets |= round->of_offsets;
         if (round->state == COST_UNKNOWN && !out.has[COST_CORES] && out.state != COST_UNKNOWN) {
             out.state = COST_UNKNOWN;
             memcpy(out.why, round->why, sizeof(out.why));
@@ -109,17 +141,22 @@ void cost_text(const struct cost *cost, bool compared, struct sbuf *out)
         put_part(cost, COST_CORES, "", " cores", out);
         if (cost->brokers > 1)
             sbuf_printf(out, " on %u brokers", cost->brokers);
-        put_part(cost, COST_US_PER_RECORD, ", ", " us of CPU a record", out);
+        put_part(cost, COST_US_PER_RECORD, ", ",
+                 cost->of_offsets ? " us of CPU an offset" : " us of CPU a record", out);
         put_part(cost, COST_MS_PER_MB, ", ", " ms a MB", out);
         put_part(cost, COST_MEMORY_MB, ", ", " MB of memory", out);
+        if (cost->exporter_cores > 0)
+            sbuf_printf(out,
+                        "; up to %.2f of those cores ran the JMX exporter for this report, which %s avoids",
+                        cost->exporter_cores, compared ? "--a-pids or --b-pids" : "pids=");
     }
 }
 
 bool cost_limit_text(const struct cost *cost, struct sbuf *out)
 {
     bool has_thread = cost->has[COST_THREAD_SHARE], has_disk = cost->has[COST_DISK_SHARE];
-    bool thread = has_thread && cost->figures[COST_THREAD_SHARE] >= RAN_OUT;
-    bool disk = has_disk && cost->figures[COST_DISK_SHARE] >= RAN_OUT;
+    bool thread = has_thread && cost->figures[COST_THREAD_SHARE] >= COST_RAN_OUT;
+    bool disk = has_disk && cost->figures[COST_DISK_SHARE] >= COST_RAN_OUT;
     if (!has_thread && !has_disk)
         return false;
     if (thread || disk)
@@ -128,7 +165,7 @@ bool cost_limit_text(const struct cost *cost, struct sbuf *out)
                     : thread       ? "a thread"
                                    : "the disk");
     if (has_thread) {
-        sbuf_printf(out, "the busiest thread, %s, was ", cost->thread);
+        sbuf_printf(out, "the busiest thread (%s) was ", cost->thread);
         put_part(cost, COST_THREAD_SHARE, "", " busy; ", out);
     }
     put_part(cost, COST_DISK_SHARE, "the disk was at ", " of its limit", out);
@@ -139,7 +176,6 @@ bool cost_limit_text(const struct cost *cost, struct sbuf *out)
 
 void cost_json(const struct cost *cost, const char *name, struct sbuf *out)
 {
-    static const char *const STATES[] = {"not_measured", "unknown", "known"};
     json_open(out, name, '{');
     json_put_text(out, "state", STATES[cost->state]);
     json_put_text(out, "reason", cost->state == COST_UNKNOWN ? cost->why : NULL);
@@ -147,6 +183,50 @@ void cost_json(const struct cost *cost, const char *name, struct sbuf *out)
     for (enum cost_figure figure = 0; figure < COST_FIGURES; figure++)
         json_put_real(out, FIGURES[figure].member, cost->has[figure] ? cost->figures[figure] : (double)NAN,
                       6);
+    json_put_real(out, "exporter_cores_at_most", cost->exporter_cores, 6);
     json_put_text(out, "busiest_thread", cost->has[COST_THREAD_SHARE] ? cost->thread : NULL);
     sbuf_putc(out, '}');
+}
+
+static void read_text(const struct json *object, const char *name, char *out, size_t cap)
+{
+    const struct json *j = json_member(object, name);
+    struct sbuf shown = {0};
+    if (j && j->type == JSON_STRING)
+        text_show(&shown, j->text, j->text_n, NULL);
+    snprintf(out, cap, "%s", sbuf_cstr(&shown));
+    sbuf_free(&shown);
+}
+
+// Returns a value below 0 if the member is no amount.
+static double read_amount(const struct json *object, const char *name)
+{
+    const double VALUE_MAX = 1e30;
+    const struct json *j = json_member(object, name);
+    double value = j && j->type == JSON_NUMBER ? strtod(j->text, NULL) : -1;
+    return value <= VALUE_MAX ? value : -1;
+}
+
+struct cost cost_read_json(const struct json *j)
+{
+    struct cost cost = {0};
+    char state[16], why[sizeof(cost.why)];
+    int64_t brokers;
+    if (!j)
+        return cost;
+    read_text(j, "state", state, sizeof(state));
+    read_text(j, "reason", why, sizeof(why));
+    read_text(j, "busiest_thread", cost.thread, sizeof(cost.thread));
+    if (strcmp(state, STATES[COST_NOT_ASKED]) == 0)
+        return cost;
+    for (enum cost_figure figure = 0; figure < COST_FIGURES; figure++)
+        if (read_amount(j, FIGURES[figure].member) >= 0)
+            cost_set(&cost, figure, read_amount(j, FIGURES[figure].member));
+    cost.exporter_cores = fmax(read_amount(j, "exporter_cores_at_most"), 0);
+    cost.state = COST_KNOWN;
+    if (json_member(j, "brokers") && json_int(json_member(j, "brokers"), 0, UINT32_MAX, &brokers))
+        cost.brokers = (uint32_t)brokers;
+    if (strcmp(state, STATES[COST_KNOWN]) != 0 || !cost.has[COST_CORES])
+        cost_set_unknown(&cost, "%s", why[0] ? why : "a generator's result is damaged");
+    return cost;
 }

@@ -6,6 +6,8 @@
 
 #include "engine/base/sbuf.h"
 
+struct json;
+
 enum cost_state {
     COST_NOT_ASKED, // The plan has neither `pids` nor `metrics`. A struct of zeros is in this state.
     COST_UNKNOWN,   // A broker restarted, could not be read, or was left out.
@@ -16,8 +18,8 @@ enum cost_state {
 enum cost_figure {
     COST_CORES,
     COST_US_PER_RECORD, // CPU for an acknowledged record or offset; with consumers alone, for a record that was read
-    COST_MS_PER_MB,    // CPU for a MB of keys and values, likewise
-    COST_MEMORY_MB,    // resident, without the page cache
+    COST_MS_PER_MB, // CPU for a MB, as the run's throughput counts them
+    COST_MEMORY_MB, // resident, without the page cache; each broker's higher value at the two ends of the time
     COST_THREAD_SHARE, // 0 to 1: how busy the busiest thread of any broker was; only Sluice says
     COST_DISK_SHARE,   // of its limit, of the disk that came closest to it; only Sluice says
     COST_FIGURES
@@ -26,12 +28,29 @@ enum cost_figure {
 struct cost {
     enum cost_state state;
     uint32_t brokers; // processes that were read
+    bool of_offsets;  // the load commits offsets, which stand for its records
     bool has[COST_FIGURES];
-    double figures
-        [COST_FIGURES]; // valid where `has` is set; the shares can be known while the state is COST_UNKNOWN
-    char thread[96];    // with COST_THREAD_SHARE: the thread and its broker
-    char why[320];      // with COST_UNKNOWN: the reason, without a full stop
+    double figures[COST_FIGURES]; // valid where `has` is set
+    double
+        exporter_cores; // The JMX exporter 1.x took up to so many of the cores to answer this program; 0: few or none.
+    char thread[96]; // with COST_THREAD_SHARE: the thread and its broker
+    char why[320];   // with COST_UNKNOWN: the reason, without a full stop
 };
+
+// From this share on, requests queue for a thread or a disk.
+#define COST_RAN_OUT 0.85
+
+// What the brokers did in the measured time. A count of 0 gives no figure.
+struct cost_work {
+    double seconds, records, bytes;
+    bool of_offsets;
+};
+
+void cost_set(struct cost *cost, enum cost_figure figure, double value);
+// Sets the reason, and removes all figures.
+__attribute__((format(printf, 2, 3))) void cost_set_unknown(struct cost *cost, const char *fmt, ...);
+// Sets the CPU for a record and for a MB, if the cores are known.
+void cost_divide(struct cost *cost, struct cost_work work);
 
 // The cost of `n` rounds of one load: the median of each figure. It is unknown unless more than half of the rounds are known.
 struct cost cost_median(const struct cost *rounds, uint32_t n);
@@ -48,5 +67,7 @@ void cost_text(const struct cost *cost, bool compared, struct sbuf *out);
 bool cost_limit_text(const struct cost *cost, struct sbuf *out);
 // Appends an object as the member `name`, or as an element for NULL.
 void cost_json(const struct cost *cost, const char *name, struct sbuf *out);
+// Reads such an object, which may be NULL or damaged: then the cost is not asked for, or unknown.
+struct cost cost_read_json(const struct json *j);
 
 #endif
