@@ -65,6 +65,14 @@ struct committer {
 
 static void pump(struct committer *c);
 
+void committer_group(const struct plan *p, uint32_t index, char *out, size_t cap)
+{
+    if (p->groups_tag)
+        snprintf(out, cap, "bench-%016llx-%u", (unsigned long long)p->groups_tag, index);
+    else
+        snprintf(out, cap, "bench-%u", index);
+}
+
 // ---- requests --------------------------------------------------------------------------------------------------------
 static struct ccall *call_get(struct committer *c)
 {

@@ -7,6 +7,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "bench/load/capacity/step.h"
+#include "bench/load/cost/meter.h"
 #include "bench/load/load.h"
 #include "bench/load/partial.h"
 #include "engine/base/machine.h"
@@ -264,15 +266,6 @@ static bool is_stuck(const struct conduct *c, const struct stats *s, uint64_t *s
            (double)(s->t - *since) / 1e9 > conduct_patience_s(p);
 }
 
-static void scrape(struct conduct *c, struct scrape *into)
-{
-    const char *address = c->run->plan->metrics;
-    char why[512];
-    int rc = address[0] ? scrape_fetch(address, into, why, sizeof(why)) : 0;
-    if (rc && !c->quiet)
-        fprintf(stderr, "sluice bench: no metrics from %s: %s\n", address, why);
-}
-
 static void measure(struct conduct *c, struct stats *s)
 {
     struct run *run = c->run;
@@ -280,9 +273,9 @@ static void measure(struct conduct *c, struct stats *s)
     struct thread_use use[RUN_THREADS_MAX];
     double cpu = own_cpu();
     bool measuring = run->t_measure == run->t_begin;
-    if (measuring)
-        scrape(c, &c->before);
     sleep_until(run->t_begin);
+    if (measuring)
+        c->marks[0] = meter_mark(c->meter);
     lend_all(c, OP_USE, use, sizeof(*use));
     do {
         // Without an end in time it is looked at more often at first: small runs end soon.
@@ -298,14 +291,15 @@ static void measure(struct conduct *c, struct stats *s)
         state = tick(c, until, &last, s);
         if (!measuring && until >= run->t_measure) {
             measuring = true;
+            c->marks[0] = meter_mark(c->meter);
             cpu = own_cpu();
             lend_all(c, OP_USE, use, sizeof(*use));
             if (c->unassigned)
                 groups_formed(c);
-            scrape(c, &c->before);
         }
         c->stuck = is_stuck(c, s, &progressed);
     } while (!load_over(c, state, until) && !c->stuck);
+    c->marks[1] = meter_mark(c->meter);
     c->cpu_s = own_cpu() - cpu;
     c->drained.fetch_overdue = s->fetch_overdue;
     // A run that has reached its count was idle for the rest of the last tick.
@@ -313,7 +307,6 @@ static void measure(struct conduct *c, struct stats *s)
                    (!run->t_end || until < run->t_end);
     c->busiest =
         busiest_since(c, use, through ? SL_MAX(c->total.t_last_ack, c->total.t_last_read) : UINT64_MAX);
-    scrape(c, &c->after);
 }
 
 // What is under way comes home: answers, and what consumers have not read yet.
@@ -429,6 +422,7 @@ static bool ramp_step(struct conduct *c, double rate, struct stats *s, uint64_t 
     tick(c, now_ns() + fifth, last, s);
     stats_init(&sum);
     from = *last;
+    uint32_t mark = meter_mark(c->meter);
     lend_all(c, OP_USE, use, sizeof(*use));
     for (int i = 0; i < 4 && !(state & WORKER_DEAD); i++) {
         state = tick(c, now_ns() + fifth, last, s);
@@ -437,6 +431,10 @@ static bool ramp_step(struct conduct *c, double rate, struct stats *s, uint64_t 
     if (load_interrupted())
         return false;
     uint32_t k = c->steps_n++;
+    c->steps[k].marks[0] = mark;
+    c->steps[k].marks[1] = meter_mark(c->meter);
+    c->steps[k].work =
+        (struct cost_work){(double)(*last - from) / 1e9, (double)sum.acked, (double)sum.acked_bytes};
     c->steps[k].rate = rate;
     c->steps[k].achieved = (double)sum.acked / ((double)(*last - from) / 1e9);
     c->steps[k].p50 = hist_percentile(&sum.ack, 50);
@@ -444,30 +442,13 @@ static bool ramp_step(struct conduct *c, double rate, struct stats *s, uint64_t 
     c->steps[k].p999 = hist_percentile(&sum.ack, 99.9);
     c->steps[k].max = sum.ack.max;
     c->steps[k].good = !stats_faults(&sum) && (double)c->steps[k].p99 <= p->ramp_p99_ms * 1e3 &&
-                       c->steps[k].achieved >= 0.97 * rate;
+                       step_backlog(p, rate, &sum, (double)(*last - from) / 1e9) == CAPACITY_SUSTAINED;
     if (!c->steps[k].good)
         ramp_blame(c, &sum, busiest_since(c, use, UINT64_MAX));
     if (!c->quiet)
         fprintf(stderr, "\nramp: %.0f rec/s: %.0f achieved, p99 %.3f ms: %s\n", rate, c->steps[k].achieved,
                 (double)c->steps[k].p99 / 1e3, c->steps[k].good ? "good" : "too much");
     return c->steps[k].good;
-}
-
-// After a step that was too much, what has piled up has to go before the next one is fair.
-static void ramp_settle(struct conduct *c, struct stats *s, uint64_t *last)
-{
-    const struct plan *p = c->run->plan;
-    double low = p->ramp_from / (double)p->producers;
-    uint64_t word, args[RUN_THREADS_MAX];
-    memcpy(&word, &low, sizeof(word));
-    for (uint32_t i = 0; i < RUN_THREADS_MAX; i++)
-        args[i] = word;
-    ask_all(c, OP_RATE, args);
-    for (int i = 0; i < 20 && !load_interrupted(); i++) {
-        tick(c, now_ns() + TICK_NS / 2, last, s);
-        if (s->ack.count && (double)hist_percentile(&s->ack, 50) <= p->ramp_p99_ms * 1e3)
-            return;
-    }
 }
 
 // The rates do not depend on the outcome, so that runs can be compared step by step.
@@ -482,29 +463,6 @@ static void ramp_fixed(struct conduct *c, struct stats *s)
         if (ramp_step(c, rate, s, &last))
             c->ramp_best = rate;
     }
-    c->cpu_s = own_cpu() - cpu;
-}
-
-static void ramp(struct conduct *c, struct stats *s)
-{
-    const struct plan *p = c->run->plan;
-    double good = 0, bad = 0, rate = p->ramp_from;
-    double cpu = own_cpu();
-    uint64_t last = now_ns();
-    sleep_until(c->run->t_begin);
-    while (c->steps_n < SL_ARRAY_LEN(c->steps) && !c->total.errors && !load_interrupted()) {
-        bool ok = ramp_step(c, rate, s, &last);
-        if (ok)
-            good = rate;
-        else
-            bad = rate;
-        if ((bad > 0 && good > 0 && bad / good < 1.06) || (!good && bad) || good >= p->ramp_to)
-            break;
-        if (!ok)
-            ramp_settle(c, s, &last);
-        rate = bad > 0 ? (good + bad) / 2 : SL_MIN(good * 1.6, p->ramp_to);
-    }
-    c->ramp_best = good;
     c->cpu_s = own_cpu() - cpu;
 }
 
@@ -640,6 +598,18 @@ void conduct_warn(struct conduct *c)
     c->warnings[WARN_E2E] = c->clock_warning;
 }
 
+static void take_cost(struct conduct *c)
+{
+    meter_finish(c->meter);
+    meter_stages(c->meter, &c->before, &c->after);
+    c->cost = meter_cost(c->meter, c->marks[0], c->marks[1], report_work(c));
+    if (c->meter && c->steps_n)
+        cost_set_unknown(&c->cost, "no rate was within the bound");
+    for (uint32_t i = 0; i < c->steps_n; i++)
+        if (c->steps[i].good && c->steps[i].rate >= c->ramp_best)
+            c->cost = meter_cost(c->meter, c->steps[i].marks[0], c->steps[i].marks[1], c->steps[i].work);
+}
+
 void conduct_fiber(void *arg)
 {
     struct conduct *c = arg;
@@ -657,10 +627,8 @@ void conduct_fiber(void *arg)
         run->effects = effects_begin(run, c->schedule);
     outstanding_begin(run);
     ask_all(c, OP_BEGIN, NULL);
-    if (plan_is_ramp(run->plan) && run->plan->ramp_steps)
+    if (plan_is_ramp(run->plan))
         ramp_fixed(c, s);
-    else if (plan_is_ramp(run->plan))
-        ramp(c, s);
     else
         measure(c, s);
     if (run->effects)
@@ -679,6 +647,7 @@ void conduct_fiber(void *arg)
     if (run->effects)
         effects_finish(c);
     c->interrupted = load_interrupted();
+    take_cost(c);
     checks_run(c);
     free(s);
     reactor_group_stop(run->group);

@@ -520,7 +520,7 @@ static int coordinators(struct control *c)
     cl->groups = calloc(n + 1, sizeof(*cl->groups));
     SL_ASSERT(cl->groups);
     for (uint32_t i = 0; i < n; i++)
-        snprintf(cl->groups[i].name, sizeof(cl->groups[i].name), "bench-%u", i);
+        committer_group(p, i, cl->groups[i].name, sizeof(cl->groups[i].name));
     for (uint32_t at = 0; at < n; at += FIND_AT_ONCE) {
         int rc = 1;
         for (int tries = 0; rc == 1 && tries < 300; tries++) {

@@ -13,6 +13,7 @@
 #include <sys/resource.h>
 
 #include "bench/load/about.h"
+#include "bench/load/cost/meter.h"
 #include "bench/load/replay/target.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
@@ -204,11 +205,13 @@ static int run_load(struct run *run, struct load *l)
     l->created = run->created;
     if (!run->error[0])
         plan_follow_topic(l->plan, run);
+    struct meter *meter = !run->error[0] && l->done ? meter_start(run, l->quiet) : NULL;
     if (!run->error[0] && !run->replay && l->done)
         records_prepare(run, l);
     if (!run->error[0] && run->plan->start_ms)
         conduct_await_start(run, l->quiet);
     if (run->error[0] || load_interrupted()) {
+        meter_free(meter);
         snprintf(l->err, sizeof(l->err), "%s", load_interrupted() ? "interrupted" : run->error);
         return 1;
     }
@@ -223,6 +226,7 @@ static int run_load(struct run *run, struct load *l)
     struct conduct *c = calloc(1, sizeof(*c));
     SL_ASSERT(c);
     c->run = run;
+    c->meter = meter;
     c->schedule = l->schedule;
     c->quiet = l->quiet;
     c->allow_backlog = l->allow_backlog || run->plan->generators > 1; // the merge counts it
@@ -241,6 +245,7 @@ static int run_load(struct run *run, struct load *l)
     rc = rc ? 1 : l->done(c, l->arg);
     for (uint32_t i = 0; i < threads; i++)
         worker_destroy(run->workers[i]);
+    meter_free(meter);
     effects_free(run->effects);
     free(c->rows);
     sbuf_free(&c->partial_rows);
@@ -275,7 +280,7 @@ int load_run(struct load *l)
     for (uint32_t i = 0; i < n; i++)
         if (ios[i])
             io_destroy(ios[i]);
-    target_delete_groups(l->plan, l->security, run.groups_to_delete);
+    target_delete_groups(l->plan, l->security, run.groups_to_delete, member_group);
     for (uint32_t i = 0; i < run.preps_n; i++)
         prep_free(run.preps[i]);
     for (uint32_t i = 0; i < n; i++)

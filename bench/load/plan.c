@@ -9,6 +9,7 @@
 
 #include "bench/load/about.h"
 #include "bench/load/bounds.h"
+#include "bench/load/cost/sources.h"
 #include "bench/load/input.h"
 #include "engine/base/json_write.h"
 
@@ -67,7 +68,7 @@ static const struct key KEYS[] = {
     {"groups", COUNT, AT(groups), 1, 1000000, "1000", NULL, "groups that offsets are committed for, in turn"},
     {"commit.offsets", COUNT, AT(commit_offsets), 1, 10000, "1", NULL, "partitions of one commit"},
     {"transactors", COUNT, AT(transactors), 0, 10000, "0", NULL,
-     "producers of transactions, each as fast as it can; not together with others that write"},
+     "producers of transactions, one after another each; not together with others that write"},
     {"txn.partitions", COUNT, AT(txn_partitions), 1, 256, "1", NULL,
      "partitions that a transaction writes to"},
     {"txn.records", COUNT, AT(txn_records), 1, 1000000, "1", NULL,
@@ -80,7 +81,7 @@ static const struct key KEYS[] = {
     {"start", TEXT, AT(start), 0, 0, "", NULL,
      "when the load begins, as in 2026-01-31T10:30:00Z or @1769855400"},
     {"rate", REAL, AT(rate), 0, 1e9, "0", NULL,
-     "records a second, all producers together, or offsets, all committers; 0: as fast as possible"},
+     "records a second, all producers together, or offsets or transactions; 0: as fast as possible"},
     {"arrival", CHOICE, AT(arrival), 0, 0, "constant", "constant|poisson",
      "how paced records are spread in time"},
     {"inflight", COUNT, AT(inflight), 1, 1000, "5", NULL, "unanswered requests on a connection"},
@@ -151,12 +152,19 @@ static const struct key KEYS[] = {
      "the generator says that it was late when its own p99 lateness is above it"},
     {"require", TEXT, AT(require), 0, 0, "", NULL,
      "bounds on the result, as --require; each use adds to them"},
-    {"ramp.p99.ms", REAL, AT(ramp_p99_ms), 0, 60000, "10", NULL, "ramp: the bound on the p99 latency"},
-    {"ramp.from", REAL, AT(ramp_from), 1, 1e9, "10000", NULL, "ramp: the first rate"},
+    {"ramp.p99.ms", REAL, AT(ramp_p99_ms), 0, 60000, "50", NULL,
+     "ramp: the bound on the p99 latency; end to end if there are consumers, except with ramp.steps"},
+    {"ramp.from", REAL, AT(ramp_from), 1, 1e9, "10000", NULL,
+     "ramp: the first rate; unless it is given, a search takes it from its warm-up"},
     {"ramp.to", REAL, AT(ramp_to), 1, 1e9, "10000000", NULL,
-     "ramp: the last rate; in a replay, the highest scale"},
-    {"ramp.step.s", REAL, AT(ramp_step_s), 0.5, 3600, "5", NULL,
-     "ramp: length of a step, its first fifth not measured"},
+     "ramp: the highest rate, also of the warm-up; in a replay, the highest scale"},
+    {"ramp.step.s", REAL, AT(ramp_step_s), 0.5, 3600, "10", NULL,
+     "ramp: length of a step, its first fifth not measured; in a search, warmup.s replaces that fifth"},
+    {"ramp.round.s", REAL, AT(ramp_round_s), 0.5, 3600, "15", NULL,
+     "ramp: the same for a round that confirms the result; 1.5 steps unless it is given"},
+    {"ramp.limit.s", REAL, AT(ramp_limit_s), 1, 864000, "900", NULL,
+     "ramp: the search ends within this time; unless it is given, more for longer steps, and none for a "
+     "replay"},
     {"ramp.steps", COUNT, AT(ramp_steps), 0, 64, "0", NULL,
      "ramp: this many evenly spaced rates from ramp.from to ramp.to; 0: search for the highest rate"},
     {"scale", REAL, AT(scale), 0.01, 1000, "1", NULL,
@@ -184,7 +192,7 @@ static const struct {
     {"mixed", {"producers=1", "consumers=1"}},
     {"commit", {"committers=100", "groups=1000", "rate=10000", "partitions=10"}},
     {"txn", {"transactors=16", "partitions=8", "txn.partitions=8"}},
-    {"ramp", {"producers=1", "ramp.step.s=5"}},
+    {"ramp", {"producers=1"}},
 };
 
 struct plan *plan_new(void)
@@ -346,6 +354,8 @@ int plan_set(struct plan *p, const char *key, const char *value, char *err, size
     p->builtin_batch &= at != &p->batch_bytes;
     if (at == &p->require && p->require)
         return add_bounds(p, value, err, cap);
+    if ((at == &p->metrics || at == &p->pids) && sources_check(value, at == &p->pids, err, cap))
+        return -EINVAL;
     if (k->kind == TEXT)
         return set_text(at, value);
     if (k->kind != CHOICE)
@@ -419,11 +429,15 @@ int plan_set_mode(struct plan *p, const char *mode, char *err, size_t cap)
     for (size_t i = 0; i < SL_ARRAY_LEN(MODES); i++) {
         if (strcmp(MODES[i].name, mode))
             continue;
-        struct plan before = *p;
-        for (size_t k = 0; k < SL_ARRAY_LEN(MODES[i].pairs) && MODES[i].pairs[k]; k++)
-            SL_ASSERT(plan_set_pair(p, MODES[i].pairs[k], err, cap) == 0);
-        memcpy(p->given, before.given, sizeof(p->given));
-        return set_text(&p->set_by_mode, mode);
+        bool ramp = !strcmp(mode, "ramp");
+        for (size_t k = 0; k < SL_ARRAY_LEN(MODES[i].pairs) && MODES[i].pairs[k]; k++) {
+            char key[32];
+            const char *pair = MODES[i].pairs[k], *value = strchr(pair, '=') + 1;
+            snprintf(key, sizeof(key), "%.*s", (int)(value - 1 - pair), pair);
+            plan_default(p, key, value);
+        }
+        p->ramp |= ramp;
+        return ramp && p->set_by_mode ? 0 : set_text(&p->set_by_mode, mode);
     }
     snprintf(err, cap, "%s: no such mode; allowed are produce, consume, e2e, mixed, commit, txn, ramp", mode);
     return -EINVAL;
@@ -524,19 +538,35 @@ uint32_t plan_groups_per_subscription(const struct plan *p)
     return plan_has_own_groups(p) ? (uint32_t)SL_MIN(p->topics, p->consumers) : 1;
 }
 
-static bool has_mode(const struct plan *p, const char *mode)
+bool plan_has_other_mode(const struct plan *p)
 {
-    return p->set_by_mode && !strcmp(p->set_by_mode, mode);
+    return p->set_by_mode && strcmp(p->set_by_mode, "ramp");
 }
 
 bool plan_is_ramp(const struct plan *p)
 {
-    return !p->recorded && has_mode(p, "ramp");
+    return !p->recorded && p->ramp;
 }
 
 bool plan_is_scale_ramp(const struct plan *p)
 {
-    return p->recorded && (has_mode(p, "ramp") || plan_given(p, "ramp.p99.ms")) && p->ramp_p99_ms >= 0;
+    return p->recorded && (p->ramp || plan_given(p, "ramp.p99.ms"));
+}
+
+bool plan_is_search(const struct plan *p)
+{
+    return plan_is_scale_ramp(p) || (plan_is_ramp(p) && !p->ramp_steps);
+}
+
+int plan_check_ramp_keys(const struct plan *p, char *err, size_t cap)
+{
+    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS) && !plan_is_ramp(p) && !plan_is_scale_ramp(p); i++)
+        if (p->given[i] && !strncmp(KEYS[i].name, "ramp.", 5))
+            return sl_fail(err, cap, -EINVAL,
+                           "%s has no effect without the mode ramp: add `ramp` to search for the highest "
+                           "rate of this load",
+                           KEYS[i].name);
+    return 0;
 }
 
 #define REPLAY_ONLY_KEYS "scale|speed|share|requests|anonymous.producers"
@@ -545,7 +575,7 @@ static const char REPLAY_KEYS[] = REPLAY_ONLY_KEYS
     "threads|inflight|request.bytes|acks|idempotence|metrics|pids|fetch.min.bytes|fetch.wait.ms|"
     "fetch.bytes|fetch.partition.bytes|fetch.session|verify|warmup.s|duration.s|drain.s|timeout.ms|reconnect|"
     "late.ms|"
-    "ramp.p99.ms|ramp.to|seed|require";
+    "ramp.p99.ms|ramp.to|ramp.limit.s|seed|require";
 
 const char *plan_given_besides(const struct plan *p, const char *allowed)
 {
@@ -606,7 +636,7 @@ static const char *payloads_check(const struct plan *p)
 
 int plan_check_given(const struct plan *p, char *err, size_t cap)
 {
-    if (p->recorded && p->set_by_mode && !has_mode(p, "ramp"))
+    if (p->recorded && plan_has_other_mode(p))
         return sl_fail(err, cap, -EINVAL, "%s: a recording is the load, and its only mode is ramp",
                        p->set_by_mode);
     for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++) {
@@ -625,19 +655,19 @@ int plan_check_given(const struct plan *p, char *err, size_t cap)
 
 static const char *committers_check(const struct plan *p)
 {
-    if (p->producers || plan_is_ramp(p))
+    if (p->producers)
         return "committers and producers do not go together";
     if (p->committers > p->groups)
         return "committers is above groups";
     if (p->commit_offsets > p->topics * p->partitions)
         return "commit.offsets is above the number of partitions";
-    return p->duration_s == 0 ? "committers need duration.s" : NULL;
+    return p->duration_s == 0 && !plan_is_ramp(p) ? "committers need duration.s" : NULL;
 }
 
 static const char *transactors_check(const struct plan *p)
 {
-    if (p->producers || p->committers || plan_is_ramp(p) || p->rate > 0)
-        return "transactors go without producers, committers, a rate and a ramp";
+    if (p->producers || p->committers)
+        return "transactors go without producers and committers";
     if (p->topics > 1 || p->txn_partitions > p->partitions)
         return "transactors write to one topic, and txn.partitions is at most partitions";
     if (p->acks != PLAN_ACKS_ALL || p->pause_s > 0)
@@ -647,11 +677,29 @@ static const char *transactors_check(const struct plan *p)
     return p->duration_s == 0 && !p->records ? "transactors need duration.s or records" : NULL;
 }
 
+static const char *ramp_check(const struct plan *p)
+{
+    if (!plan_writes(p))
+        return "a ramp needs producers, committers or transactors";
+    if (p->records)
+        return "a ramp cannot end after a count: remove records, and limit it with ramp.to or ramp.steps";
+    if (p->ramp_steps && p->committers + p->transactors)
+        return "ramp.steps needs producers: remove it to search for the highest rate of commits or "
+               "transactions";
+    if (!p->ramp_steps && (p->backlog || p->from))
+        return "the consumers of a ramp begin at the end: remove backlog, from=earliest and the mode consume";
+    if (p->ramp_from > p->ramp_to && (p->ramp_steps || plan_given(p, "ramp.from")))
+        return "ramp.from is above ramp.to";
+    return NULL;
+}
+
 int plan_check(const struct plan *p, char *err, size_t cap)
 {
     const char *why = NULL;
     if (p->producers + p->consumers + p->catchup + p->committers + p->transactors == 0)
         why = "producers, consumers, catchup, committers and transactors are all 0: nothing to do";
+    else if (plan_is_ramp(p) && ramp_check(p))
+        why = ramp_check(p);
     else if (p->transactors)
         why = transactors_check(p);
     else if (p->committers)
@@ -666,12 +714,8 @@ int plan_check(const struct plan *p, char *err, size_t cap)
         why = "producers without an end: set duration.s or records";
     else if ((p->pause_every_s > 0) != (p->pause_s > 0))
         why = "pause.every.s and pause.s go together";
-    else if (p->pause_s > 0 && p->rate == 0)
+    else if (p->pause_s > 0 && p->rate == 0 && !plan_is_ramp(p))
         why = "pauses need a rate";
-    else if (plan_is_ramp(p) && !p->producers)
-        why = "a ramp needs producers";
-    else if (plan_is_ramp(p) && p->records)
-        why = "a ramp cannot end after a count: remove records, and limit it with ramp.to or ramp.steps";
     else if (p->group[0] && !p->consumers)
         why = "a group needs consumers";
     else if (strlen(p->group) > 200)
@@ -682,8 +726,6 @@ int plan_check(const struct plan *p, char *err, size_t cap)
         why = "churn.s needs a group";
     else if (p->commit_records && !p->group[0] && !p->own_groups && !p->from_workload)
         why = "commit.records needs group=NAME or own.groups=1";
-    else if (p->ramp_from > p->ramp_to && !p->recorded)
-        why = "ramp.from is above ramp.to";
     if (!why)
         return 0;
     snprintf(err, cap, "%s", why);

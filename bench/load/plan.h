@@ -40,14 +40,16 @@ struct plan {
     double warmup_s, duration_s, drain_s, pause_every_s, pause_s;
     int64_t records, timeout_ms, seed;
     int64_t ramp_steps;
-    double ramp_p99_ms, ramp_from, ramp_to, ramp_step_s, late_ms;
+    double ramp_p99_ms, ramp_from, ramp_to, ramp_step_s, ramp_round_s, ramp_limit_s, late_ms;
     double scale, speed, share;
     int64_t requests, anonymous_producers;
     char *payload_file, *payload_delimiter, *require, *start, *pids;
     int64_t generators, generator;
-    int64_t start_ms;  // `start` in ms of the epoch, set by the command; 0: at once
-    char *set_by_mode; // the mode's name, for the summary
-    uint32_t run_id;   // random, set for each run: in the names of its own groups
+    int64_t start_ms;    // `start` in ms of the epoch, set by the command; 0: at once
+    char *set_by_mode;   // the mode's name, for the summary; `ramp` only if there is no other
+    uint32_t run_id;     // random, set for each run: in the names of its own groups
+    uint64_t groups_tag; // if not 0, in the names of the committers' groups, which are then ours to delete
+    bool ramp;           // it has that mode, perhaps beside another
     bool from_workload;
     bool builtin_batch;        // batch.bytes is a built-in workload's, and not the user's
     bool recorded;             // it replays a recording
@@ -65,7 +67,8 @@ struct plan *plan_new(void);
 struct plan *plan_copy(const struct plan *p);
 void plan_free(struct plan *p);
 
-// Defaults of a mode: "produce", "consume", "e2e", "mixed", "commit", "txn" or "ramp". 0, or -EINVAL with `err` filled.
+// Defaults of a mode: "produce", "consume", "e2e", "mixed", "commit", "txn" or "ramp". Given keys stay.
+// 0, or -EINVAL with `err` filled.
 int plan_set_mode(struct plan *p, const char *mode, char *err, size_t cap);
 
 // One key; `require` adds to its earlier values. 0, or -EINVAL with `err` saying what is allowed.
@@ -91,6 +94,9 @@ int plan_check(const struct plan *p, char *err, size_t cap);
 
 // Whether the keys that were given suit a recording, or the lack of one. Call it on the user's plan. As plan_check.
 int plan_check_given(const struct plan *p, char *err, size_t cap);
+
+// Refuses the keys of a ramp in a plan that is none. As plan_check.
+int plan_check_ramp_keys(const struct plan *p, char *err, size_t cap);
 
 // The first key that was given and is none of `allowed` ("a|b|c"), or NULL.
 const char *plan_given_besides(const struct plan *p, const char *allowed);
@@ -120,8 +126,14 @@ uint32_t plan_groups_per_subscription(const struct plan *p);
 // Whether the run looks for the highest rate.
 bool plan_is_ramp(const struct plan *p);
 
-// Whether a replay looks for the highest scale. A negative ramp_p99_ms turns that off.
+// Whether a replay looks for the highest scale.
 bool plan_is_scale_ramp(const struct plan *p);
+
+// Whether either ramp searches, and has no fixed steps.
+bool plan_is_search(const struct plan *p);
+
+// Whether it has a mode other than ramp.
+bool plan_has_other_mode(const struct plan *p);
 
 // The name of topic `index` of the plan's `topics`.
 void plan_topic_name(const struct plan *p, uint32_t index, char *out, size_t cap);

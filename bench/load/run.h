@@ -104,8 +104,8 @@ struct run {
     const struct plan *plan;
     struct link_security *security;
     const struct replay *replay; // NULL: the plan's keys make the load
-    struct dues
-        *dues; // for end-to-end times, where records carry no stamps: in a replay, and from a pool. Else NULL
+    // For end-to-end times, where records carry no stamps: in a replay, and from a pool. Else NULL.
+    struct dues *dues;
     bool stamped;                        // records carry stamps
     struct pool *pools[RUN_THREADS_MAX]; // each is its worker's; NULL: none
     struct cluster cluster;

@@ -1,7 +1,7 @@
 // A transactor produces one transaction after another, with transaction.version 2 if the brokers have it. Each writes a
 // batch to some of the partitions and commits. Its latency counts from the first batch to the commit's
 // response, its service is the commit alone. It follows leaders and coordinators, and goes on after lost
-// connections, as client.h does.
+// connections, as client.h does. With a rate, a transaction is due by the clock, and its latency counts from then.
 #include "bench/load/run.h"
 
 #include <stdio.h>
@@ -43,6 +43,8 @@ struct transactor {
     int16_t epoch;
     uint32_t next, prep_turn; // next: partition
     struct spread spread;
+    struct pace pace;
+    uint32_t index;
     int64_t records_left; // its last transaction is a whole one all the same
     int32_t *sequences;
     struct piece *pieces;
@@ -309,6 +311,25 @@ static void committed(struct transactor *t, uint64_t begun, uint64_t produced)
     hist_record(&s->service, (now - produced) / 1000);
 }
 
+// Waits until the next transaction is due, and returns that time; 0 if the load ends first.
+static uint64_t await_turn(struct transactor *t)
+{
+    const struct run *run = t->w->run;
+    uint64_t now = now_ns(t), due = t->plan->rate > 0 ? t->pace.next : now;
+    bool in_time = due > now;
+    if (run->t_end && SL_MAX(due, now) >= run->t_end)
+        return 0;
+    for (; now < due && !t->stopped; now = now_ns(t))
+        fiber_sleep(SL_MIN(due - now, (uint64_t)PAUSE_NS));
+    if (t->stopped)
+        return 0;
+    if (in_time && due >= run->t_measure)
+        hist_record(&t->w->now.late, (now - due) / 1000);
+    if (t->plan->rate > 0)
+        pace_advance(&t->pace);
+    return due;
+}
+
 static void transactor_fiber(void *arg)
 {
     struct transactor *t = arg;
@@ -317,8 +338,7 @@ static void transactor_fiber(void *arg)
         run->cluster.versions[KEY_PRODUCE] >= ADDS_SINCE && run->cluster.versions[KEY_END_TXN] >= ENDS_SINCE;
     bool ok = init(t);
     fiber_sleep(run->t_begin - SL_MIN(run->t_begin, now_ns(t)));
-    while (ok && !t->stopped && t->records_left > 0 && (!run->t_end || now_ns(t) < run->t_end)) {
-        uint64_t begun = now_ns(t), produced;
+    for (uint64_t begun, produced; ok && t->records_left > 0 && (begun = await_turn(t));) {
         ok = produce(t);
         produced = now_ns(t);
         ok = ok && commit(t);
@@ -338,6 +358,7 @@ struct transactor *transactor_create(struct worker *w, uint32_t index)
     struct transactor *t = calloc(1, sizeof(*t));
     SL_ASSERT(t);
     t->w = w;
+    t->index = index;
     t->plan = run->plan;
     spread_init(&t->spread, t->plan, index, prep_partitions_used(&run->spec, run->cluster.parts_n));
     t->next = t->prep_turn = t->spread.last;
@@ -360,6 +381,10 @@ void transactor_begin(struct transactor *t)
                                 .timeout_ms = (uint32_t)t->plan->timeout_ms,
                                 .resolve = client_resolve};
     char err[256];
+    if (t->plan->rate > 0)
+        pace_init(&t->pace, t->plan->rate / (double)t->plan->transactors,
+                  t->w->run->t_begin + (uint64_t)(1e9 / t->plan->rate * t->index), t->plan->arrival == 1,
+                  (uint64_t)t->plan->seed * 7919 + t->index);
     t->client = client_create(t->w->r, &cfg, err, sizeof(err));
     SL_ASSERT(t->client && fiber_spawn(t->w->r, transactor_fiber, t, 0));
 }

@@ -12,6 +12,7 @@
 #include "bench/load/replay/replay.h"
 #include "bench/load/run.h"
 #include "bench/load/suite/suite.h"
+#include "bench/load/unused.h"
 #include "engine/base/must.h"
 #include "tools/cli/profile.h"
 #include "tools/cli/when.h"
@@ -35,7 +36,7 @@ struct options {
     struct schedule *schedule; // two: A's or a single run's, and B's
     const char **scripts; // of --at and --between, and properties of -X: reports show only their first word
     uint32_t scripts_n;
-    bool quiet, estimate, compare_options, load_options;
+    bool quiet, estimate, compare_options, session_options, load_options;
     struct bench_record_options record;
     struct compare_config compare;
     char err[4096];
@@ -80,9 +81,12 @@ static const struct argp_option OPTIONS[] = {
     {"quiet", 'q', NULL, 0, "No progress", 0},
     {"keys", OPT_KEYS, NULL, 0, "Print all keys and exit", 0},
     {"list-workloads", OPT_LIST, NULL, 0, "Print the built-in workloads and exit", 0},
-    {NULL, 0, NULL, 0, "Options of compare and suite:", 1},
-    {"rounds", OPT_ROUNDS, "N", 0, "Measured runs of each load on each cluster (default: 8; suite: 10)", 1},
-    {"warm", OPT_WARM, "SECONDS", 0, "Unmeasured run of each load on each cluster (default: 10)", 1},
+    {NULL, 0, NULL, 0, "Options of compare, suite and ramp:", 1},
+    {"rounds", OPT_ROUNDS, "N", 0,
+     "Measured runs of each load on each cluster (default: 8; suite: 10; ramp: 3, which confirm its result)",
+     1},
+    {"warm", OPT_WARM, "SECONDS", 0,
+     "Unmeasured run of each load on each cluster (default: 10; ramp: until its speed is steady)", 1},
     {"a-label", OPT_A_LABEL, "TEXT", 0, "What the report calls A, as with --label", 1},
     {"b-label", OPT_B_LABEL, "TEXT", 0, "The same for B", 1},
     {"a-config", OPT_A_CONFIG, "KEY=VALUE,...", 0, "Settings of A's topics, on top of topic.config", 1},
@@ -114,7 +118,14 @@ static const char HELP[] =
     "Benchmarks a Kafka cluster's throughput and latency.\vModes, which set keys: produce, consume, e2e, "
     "mixed, commit, txn, ramp. `--keys` lists the keys. The topic (default: bench) is created if it is "
     "missing, and stays. An existing one is refused if it contradicts partitions, replication or "
-    "topic.config.\n\n`compare` runs the same load on two clusters in turn. A and B are bootstrap servers or "
+    "topic.config.\n\n`ramp` searches for the highest rate with a p99 within ramp.p99.ms, on one cluster or "
+    "with `compare` on "
+    "two. It takes up to 15 minutes, overloads the clusters, and deletes its topics and groups afterwards. "
+    "Its load is JSON with keys and lz4 "
+    "on 48 partitions, which three groups read, or that of another mode: `commit ramp`, `txn ramp`. It exits "
+    "with 4 if it "
+    "confirms no rate.\n\n`compare` runs the same load on two clusters in turn. A and B are bootstrap "
+    "servers or "
     "profiles; -X applies to both. Without a mode or a workload it measures latency at 10,000 records a "
     "second (rate=), then the highest throughput, which can write many GB. It creates topics of its own, and "
     "deletes them afterwards.\n\n`suite` does so with six loads, on one cluster or two: many producers with "
@@ -131,7 +142,8 @@ static const char HELP[] =
     "its acknowledgement\n  service     from when its request was sent: latency without the\n              "
     "wait in the producer (linger, a full window)\n  late        how far the generator itself fell behind "
     "its schedule;\n              part of latency, and not caused by the broker\n  end-to-end  from when a "
-    "record was due until a consumer has it\n\nExamples:\n  sluice bench produce -b kafka1:9092 topic=t12 "
+    "record was due until a consumer has it\n\nExamples:\n  sluice bench compare old:9092 new:9092 ramp "
+    "--html report.html\n  sluice bench produce -b kafka1:9092 topic=t12 "
     "partitions=12 producers=4\n  sluice bench e2e -P staging rate=5000 duration.s=30\n  sluice bench -w "
     "omb-simple duration.s=10\n  sluice bench compare old:9092 new:9092 replication=3 --html report.html"
     "\n  sluice bench record -P prod 'orders.*' --for 5m -o orders.load\n  sluice bench compare old new -w "
@@ -175,7 +187,9 @@ static int take_compare_option(struct options *o, int key, const char *text)
     char *end;
     double value = strtod(text, &end);
     bool number = *text && !*end;
-    o->compare_options = true;
+    bool of_a_side = key == OPT_A_LABEL || key == OPT_B_LABEL || key == OPT_A_CONFIG || key == OPT_B_CONFIG;
+    *(of_a_side ? &o->compare_options : &o->session_options) = true;
+    o->compare.warm_given |= key == OPT_WARM;
     if (key == OPT_A_LABEL || key == OPT_B_LABEL)
         o->compare.labels[key == OPT_B_LABEL] = text;
     else if (key == OPT_BETWEEN)
@@ -393,12 +407,15 @@ static int print_result(const struct conduct *c, void *arg)
     return compare_report_run(&((const struct options *)arg)->compare, c, NULL);
 }
 
-static int replay_on(struct options *o, const struct cli *c)
+// A replay and a search have topics of their own, as a comparison has.
+static int run_alone(struct options *o, const struct cli *c)
 {
     struct compare_config config = o->compare;
     config.brokers[0] = c->brokers;
-    config.rounds = 1;
-    config.warm_s = 0;
+    if (!plan_is_search(o->plan))
+        config.rounds = 1;
+    if (!config.warm_given)
+        config.warm_s = 0;
     config.quiet = o->quiet;
     config.alone = true;
     return compare_run(&config, o->plan);
@@ -409,8 +426,9 @@ static int run_one(struct options *o, struct cli *c)
     if (!find_cluster(o, c) || !compare_can_write(&o->compare))
         return CLI_WRONG;
     o->compare.security[0] = c->security;
-    if (o->recording)
-        return replay_on(o, c);
+    if (o->recording || plan_is_search(o->plan))
+        return run_alone(o, c);
+    unused_warn(o->plan);
     SL_ASSERT(plan_set(o->plan, "brokers", c->brokers, o->err, sizeof(o->err)) == 0);
     struct load l = {.plan = o->plan,
                      .security = c->security,
@@ -494,7 +512,8 @@ static int run_load(struct options *o, struct cli *c)
     struct recording *file = NULL;
     int status = read_start(o) ||
                          (o->action == RUN && schedule_fit(o->schedule, o->plan, o->err, sizeof(o->err))) ||
-                         plan_check_given(o->plan, o->err, sizeof(o->err))
+                         plan_check_given(o->plan, o->err, sizeof(o->err)) ||
+                         (o->action != SUITE && plan_check_ramp_keys(o->plan, o->err, sizeof(o->err)))
                      ? CLI_WRONG
                      : CLI_OK;
     if (!status && o->recording) {
@@ -516,9 +535,12 @@ static int run_load(struct options *o, struct cli *c)
 // NULL, or why the options do not suit the action.
 static const char *misplaced(const struct options *o)
 {
-    if (o->compare_options && o->action != COMPARE && o->action != SUITE)
+    bool searches = o->action == RUN && plan_is_search(o->plan);
+    if ((o->compare_options || (o->session_options && !searches)) && o->action != COMPARE &&
+        o->action != SUITE)
         return "--rounds, --warm, --settle, --between and all that begin with --a- or --b- are options of "
-               "`sluice bench compare A B` and `sluice bench suite`";
+               "`sluice bench compare A B` and `sluice bench suite`; the first four also of `sluice bench "
+               "ramp`";
     if (o->compare.schedules && o->action != RUN && o->action != COMPARE)
         return "--at is an option of a single run, such as `sluice bench e2e`, and of `sluice bench compare`";
     if (!schedule_matches(&o->schedule[0], &o->schedule[1]))

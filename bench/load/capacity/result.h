@@ -27,16 +27,17 @@ enum capacity_failure {
 // One run at one rate. The steps of the warm-up are not judged, and do not belong in a plot of the p99.
 struct capacity_step {
     enum capacity_phase phase;
-    double offered;  // 0: as fast as possible
+    double offered;
     double achieved; // acknowledged; in a replay, the part of the scale that was
     double consumed; // read by the mean subscription; `achieved` without consumers, and in a replay
     double records_per_s, mb_per_s, wire_mb_per_s; // acknowledged; MB of keys and values, and MB as sent
     double p50_ms, p99_ms;                         // those that the bound applies to: see capacity.end_to_end
+    double p999_ms, max_ms;                        // likewise
     double ack_p99_ms;                             // until the acknowledgement
     double late_ms;                                // the p99 of the generator's own lateness
     double batch_bytes, batch_records; // the means of the batches that the cluster received, as sent; 0: none
     enum capacity_failure failure;
-    bool generator; // the generator may have caused the failure, or was the limit of a step without a rate
+    bool generator; // the generator may have caused the failure
     bool throttled; // by a quota
     bool pooled;    // some of its batches came from the generator's pool
     struct cost cost;
@@ -90,7 +91,8 @@ struct capacity {
     double
         ratio; // B's rate divided by A's; 0 with CAPACITY_NO_RATIO: a side has no rate, or both have only a lower bound
     enum capacity_ratio ratio_is;
-    char winner; // 'A' or 'B'; 0 if the difference could be noise, or the lower rate is only a lower bound
+    char
+        winner; // 'A' or 'B'; 0 if the difference could be noise, or the lower rate is only a lower bound or a quota's
 };
 
 // ---- report*.c ------------------------------------------------------------------------------------------------------

@@ -12,6 +12,7 @@
 #include "bench/load/load.h"
 #include "bench/load/replay/replay.h"
 #include "bench/load/replay/target.h"
+#include "bench/load/unused.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/client/client.h"
@@ -21,18 +22,22 @@
 #include "proto/gen/keys.h"
 
 // ---- the loads ------------------------------------------------------------------------------------------------------
+const char *compare_unsuitable_topic(const struct plan *given, bool may_exist)
+{
+    if (strlen(given->topic) > 200)
+        return "topic, a prefix here, is longer than 200 bytes";
+    if (given->recorded && strlen(given->topic) > 150)
+        return "topic, a prefix here, is longer than 150 bytes";
+    return given->create || may_exist ? NULL : "compare creates topics of its own: remove create=0";
+}
+
 static const char *unsuitable(const struct session *s, const struct plan *given)
 {
     const struct plan *p = s->contenders[0][0].plan;
-    if (strlen(given->topic) > 200)
-        return "topic, a prefix here, is longer than 200 bytes";
-    if (p->recorded && strlen(given->topic) > 150)
-        return "topic, a prefix here, is longer than 150 bytes";
-    if (!(p->producers + p->transactors) || plan_is_ramp(p))
-        return "compare needs a load with producers: the modes produce, e2e, mixed or txn";
-    if (!p->create)
-        return "compare creates topics of its own: remove create=0";
-    return NULL;
+    if (!(p->producers + p->transactors))
+        return "compare needs a load with producers: the modes produce, e2e, mixed or txn, or else `commit "
+               "ramp`";
+    return compare_unsuitable_topic(given, false);
 }
 
 static bool names_a_load(const struct plan *p)
@@ -43,7 +48,7 @@ static bool names_a_load(const struct plan *p)
 static struct plan *plan_of_load(const struct plan *given, uint32_t load)
 {
     struct plan *p = plan_copy(given);
-    if (p->recorded)
+    if (p->recorded || plan_is_ramp(p))
         return p;
     plan_default(p, "duration.s", p->records ? "0" : "5");
     plan_default(p, "warmup.s", p->records ? "0" : "1");
@@ -71,7 +76,8 @@ static struct plan *plan_on(const struct contender *k, const struct plan *given)
     snprintf(topic, sizeof(topic), "%.200s-%s-%016llx-%c%u", given->topic,
              given->recorded ? "replay" : "compare", (unsigned long long)k->session->tag, 'a' + k->side,
              k->load + 1);
-    SL_ASSERT(plan_set(p, "topic", k->plan ? k->plan->topic : topic, err, sizeof(err)) == 0);
+    if (given->create)
+        SL_ASSERT(plan_set(p, "topic", k->plan ? k->plan->topic : topic, err, sizeof(err)) == 0);
     SL_ASSERT(plan_set(p, "brokers", config->brokers[k->side], err, sizeof(err)) == 0);
     if (config->metrics[k->side])
         SL_ASSERT(plan_set(p, "metrics", config->metrics[k->side], err, sizeof(err)) == 0);
@@ -135,8 +141,7 @@ int compare_check_faults(const struct conduct *c, void *arg)
     return report_fault(c) ? compare_fail(arg, report_fault(c)) : 0;
 }
 
-// Adds a warning on the whole, unless an earlier round had the same.
-static void warn_once(const struct contender *k, const char *what, const char *line)
+void compare_warn_once(const struct contender *k, const char *what, const char *line)
 {
     struct sbuf text = {0};
     int n = (int)strcspn(line, "\n");
@@ -167,9 +172,9 @@ static int check_commands(const struct conduct *c, struct contender *k)
         }
     }
     for (const char *line = sbuf_cstr(&e->warnings); *line; line = strchr(line, '\n') + 1)
-        warn_once(k, "", line);
+        compare_warn_once(k, "", line);
     if (report_fault(c))
-        warn_once(k, " had errors", report_fault(c));
+        compare_warn_once(k, " had errors", report_fault(c));
     k->session->harmed |= report_fault(c) || !report_recovered(c);
     return 0;
 }
@@ -220,8 +225,9 @@ static int run_load(struct contender *k, struct plan *plan, struct schedule *sch
                      .replay = config->replay,
                      .command = config->command,
                      .schedule = schedule,
-                     .allow_backlog = !config->alone || !config->replay || k->result->ramps,
-                     .quiet = config->quiet || (!(config->alone && config->replay) && !isatty(STDERR_FILENO)),
+                     .allow_backlog = !config->alone || !config->replay || k->session->ramp,
+                     .quiet = config->quiet || (!(config->alone && config->replay && !k->session->ramp) &&
+                                                !isatty(STDERR_FILENO)),
                      .done = done,
                      .arg = k};
     if (l.replay)
@@ -233,7 +239,7 @@ static int run_load(struct contender *k, struct plan *plan, struct schedule *sch
     else if (l.err[0] && !load_interrupted())
         compare_fail(k, l.err);
     if (l.replay && done && !l.err[0]) // else the run did not begin, and no member has joined
-        target_delete_groups(plan, k->security, l.replay->groups_n);
+        target_delete_groups(plan, k->security, l.replay->groups_n, member_group);
     return status;
 }
 
@@ -242,7 +248,7 @@ int compare_run_once(struct contender *k, struct plan *plan, int (*done)(const s
     return done && run_between(k) ? 1 : run_load(k, plan, NULL, done);
 }
 
-int compare_warm(struct contender *k)
+static int warm(struct contender *k)
 {
     const struct compare_config *config = k->session->config;
     if (config->warm_s <= 0)
@@ -284,16 +290,17 @@ int compare_probe(struct session *s, uint32_t load, uint32_t side, const struct 
     return status;
 }
 
-static void await_health(struct session *s, const struct contender *k)
+void compare_await_health(const struct contender *k, double seconds)
 {
+    struct session *s = k->session;
     struct health_wait wait = {.plan = k->plan,
                                .security = k->security,
                                .label = s->config->quiet ? NULL : k->label,
-                               .seconds = s->config->settle_s,
+                               .seconds = seconds,
                                .preferred = s->config->schedules != NULL,
                                .problem = s->problems[k->side]};
     if (!health_await(&wait) && !load_interrupted())
-        warn_once(k, " was not healthy before a round", wait.problem);
+        compare_warn_once(k, " was not healthy before a round", wait.problem);
 }
 
 static int run_round(struct session *s, struct contender *k)
@@ -304,7 +311,7 @@ static int run_round(struct session *s, struct contender *k)
     struct schedule *schedule = NULL;
     if (run_between(k)) // first, because it may be what repairs the cluster
         return 1;
-    await_health(s, k);
+    compare_await_health(k, s->config->settle_s);
     if (load_interrupted())
         return 1;
     if (s->config->schedules)
@@ -325,7 +332,7 @@ int compare_measure(struct session *s, uint32_t load)
     uint32_t sides = compare_sides(&s->result);
     int status = 0;
     for (uint32_t side = 0; side < sides && !status; side++)
-        status = compare_warm(&s->contenders[load][side]);
+        status = warm(&s->contenders[load][side]);
     // A B, B A, A B: neither always runs in the wake of the other.
     for (uint32_t i = 0; i < sides * s->rounds && !status; i++)
         status = run_round(s, &s->contenders[load][(i + i / 2) % sides]);
@@ -425,6 +432,8 @@ int compare_close(struct session *s, int status)
     failed |= s->harmed;
     if (load_interrupted() && !s->config->keep_topics)
         load_say("interrupted: deleting the topics");
+    if (s->clean_up)
+        s->clean_up(s);
     for (uint32_t load = 0; load < result->loads_n; load++) {
         failed |= compare_drop(s, load);
         for (uint32_t side = 0; side < compare_sides(result); side++)
@@ -435,11 +444,9 @@ int compare_close(struct session *s, int status)
     return load_interrupted() ? 128 + load_last_signal() : status ? status : failed;
 }
 
-static int run_all(struct session *s, const struct plan *given)
+static int run_all(struct session *s)
 {
     int status = s->config->replay ? compare_replay_admit(s) : 0;
-    if (!status && s->result.ramps)
-        return compare_replay_ramp(s, given);
     if (!status && s->config->alone)
         return compare_replay_alone(s);
     // All topics first: a cluster that cannot take the load shows at once.
@@ -455,18 +462,21 @@ int compare_run(const struct compare_config *config, const struct plan *plan)
     struct session *s = compare_open(config);
     if (!s)
         return 2;
-    s->result.ramps = plan_is_scale_ramp(plan) ? s->ramps : NULL;
+    if (plan_is_search(plan))
+        return compare_ramp(s, plan);
     char err[256] = "";
     // Commands need a rate, which the default load for throughput lacks.
     for (uint32_t load = 0; load < (names_a_load(plan) || config->schedules ? 1 : 2); load++) {
         struct plan *p = plan_of_load(plan, load);
         if (config->schedules)
             schedule_fit(config->schedules, p, err, sizeof(err));
+        if (!load) // the first default load has all kinds of clients that the second has
+            unused_warn(p);
         compare_add(s, names_a_load(plan) ? NULL : load ? "throughput" : "latency", NULL, p);
         plan_free(p);
     }
     const char *why = err[0] ? err : unsuitable(s, plan);
     if (why)
         load_say("%s", why);
-    return compare_close(s, why ? 2 : run_all(s, plan));
+    return compare_close(s, why ? 2 : run_all(s));
 }

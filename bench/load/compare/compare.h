@@ -16,8 +16,9 @@ struct compare_config {
     const char *metrics[2], *pids[2];  // NULL, or these keys of the plan for each side
     const char *labels[2];             // NULL, or what the user calls the cluster
     const char *command;               // from about_command
-    uint32_t rounds;                   // up to COMPARE_ROUNDS_MAX; 0: VERDICT_ROUNDS
+    uint32_t rounds;                   // up to COMPARE_ROUNDS_MAX; 0: the default
     double warm_s;
+    bool warm_given;                  // else a search warms until the speed is steady
     double settle_s;                  // the longest wait for a healthy cluster before a round
     const struct schedule *schedules; // NULL, or A's and B's commands for each round, at the same times
     const char *html, *json;          // paths, or NULL; "-" is standard output, in place of the table
@@ -33,6 +34,7 @@ struct compare_config {
 };
 
 // A whole session with the load of `plan`, or with two default loads if it names none. Returns as compare_close, or 2: the plan is wrong.
+// A search also returns BOUNDS_MISSED, or CHECKS_FAILED if a side has no confirmed rate. It uses SIGALRM to end the process in time.
 int compare_run(const struct compare_config *config, const struct plan *plan);
 
 // Whether the JSON and the page can be written. An earlier report stays until there is a new one. False after a message.

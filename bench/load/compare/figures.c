@@ -66,6 +66,14 @@ static const struct {
     [COMPARE_HELD_BACK] = {"lower rate", "transactions waited for the previous ones, so up to",
                            "% of the recorded load was not sent in time", COMPARE_MB_PER_S,
                            COMPARE_E2E_P9999_MS, "times omit records"},
+    [COMPARE_NOT_CARRIED] = {"fell behind", "up to",
+                             "% of the offered records were not acknowledged in the measured time, so "
+                             "latencies are those of a growing queue",
+                             COMPARE_P50_MS, COMPARE_E2E_P9999_MS},
+    [COMPARE_NOT_READ] = {"consumers behind", "up to",
+                          "% of the acknowledged records were not read in the measured time, so end-to-end "
+                          "times are those of a growing backlog",
+                          COMPARE_E2E_P50_MS, COMPARE_E2E_P9999_MS},
     [COMPARE_UNHEALTHY] = {"not healthy", "the cluster was not healthy when the round began", NULL,
                            COMPARE_MB_PER_S, COMPARE_DRAIN_MB_PER_S},
     [COMPARE_FAULTY] = {"errors", "the run had errors, or lost records", NULL, COMPARE_MB_PER_S,
@@ -83,15 +91,9 @@ uint32_t compare_rounds(const struct comparison *c, const struct compare_load *l
     return SL_MIN(load->sides[0].rounds, load->sides[!c->alone].rounds);
 }
 
-bool compare_is_ramp(const struct comparison *c, const struct compare_load *load)
-{
-    return c->ramps && load == c->loads;
-}
-
 bool compare_is_measured(const struct comparison *c, const struct compare_load *load)
 {
-    return compare_is_ramp(c, load) ? c->ramps[0].steps_n + c->ramps[1].steps_n > 0
-                                    : compare_rounds(c, load) > 0;
+    return c->capacity ? load->sides[0].runs.len + load->sides[1].runs.len > 0 : compare_rounds(c, load) > 0;
 }
 
 static int ascending(const void *a, const void *b)
@@ -262,6 +264,19 @@ static struct verdict judge(const struct comparison *c, const struct compare_loa
     return verdict_of(a, b, n, METRICS[metric].higher_is_better, count_figures(c));
 }
 
+// The sides that did not carry the load on which this figure depends, or NULL. Their times only say how long the round was.
+static const char *overloaded(const struct comparison *c, const struct compare_load *load,
+                              enum compare_metric metric)
+{
+    static const char *const NAMES[] = {NULL, "A", "B", "A and B"};
+    uint32_t sides = 0;
+    for (int flaw = COMPARE_NOT_CARRIED; flaw <= COMPARE_NOT_READ && !METRICS[metric].higher_is_better;
+         flaw++)
+        for (uint32_t side = 0; side < 2 && weakens(flaw, metric); side++)
+            sides |= extent_of(c, load, side, flaw).rounds ? 1U << side : 0;
+    return NAMES[sides];
+}
+
 // Sets the text if the statistics must not decide.
 static bool is_withheld(const struct comparison *c, const struct compare_load *load,
                         enum compare_metric metric, struct compare_figure *f)
@@ -276,6 +291,9 @@ static bool is_withheld(const struct comparison *c, const struct compare_load *l
                  !load->sides[1].throttled  ? "A"
                  : load->sides[0].throttled ? "both"
                                             : "B");
+    else if (f->incomparable)
+        snprintf(f->text, sizeof(f->text), "no winner: %s did not carry the load",
+                 overloaded(c, load, metric));
     else if (!judged_rounds(c, load) && invalid)
         snprintf(f->text, sizeof(f->text), "no winner: %s", invalid);
     else if (!judged_rounds(c, load))
@@ -331,7 +349,9 @@ bool compare_figure(const struct comparison *c, const struct compare_load *load,
             rate ? compare_spread_of(values[side], rounds) : compare_spread_of_times(values[side], rounds);
     if (c->alone)
         return true;
-    out->ratio = out->sides[0].median > 0 ? out->sides[1].median / out->sides[0].median : 0;
+    out->incomparable = overloaded(c, load, metric) != NULL;
+    out->ratio =
+        out->sides[0].median > 0 && !out->incomparable ? out->sides[1].median / out->sides[0].median : 0;
     out->verdict = judge(c, load, metric);
     if (is_withheld(c, load, metric, out))
         out->verdict = (struct verdict){.kind = VERDICT_NONE};
@@ -444,8 +464,35 @@ static void say_invalid(const struct comparison *c, const struct compare_load *l
         sbuf_printf(out, "The throughput of %c in that load is therefore a lower bound.\n", side ? 'B' : 'A');
 }
 
+static void say_overloaded(const struct comparison *c, const struct compare_load *load, uint32_t side,
+                           struct sbuf *out)
+{
+    struct extent written = extent_of(c, load, side, COMPARE_NOT_CARRIED);
+    struct extent e = written.rounds ? written : extent_of(c, load, side, COMPARE_NOT_READ);
+    uint32_t rounds = compare_rounds(c, load);
+    if (!e.rounds)
+        return;
+    sbuf_printf(
+        out,
+        "%s did not carry the offered load in %u of %u round%s of the load %s: %s %.0f %% of the records%s.",
+        c->alone ? "The cluster"
+        : side   ? "B"
+                 : "A",
+        e.rounds, rounds, rounds == 1 ? "" : "s", load->name,
+        written.rounds ? "it acknowledged only" : "its consumers read only", floor(100 - e.most),
+        e.rounds > 1 ? " in the worst" : "");
+    if (!c->alone)
+        sbuf_printf(out, " No %s is compared. %s", written.rounds ? "latency" : "end-to-end time",
+                    load->sides[side].throttled ? "A quota throttled it."
+                                                : "Lower the load, or give a cold JVM a longer --warm.");
+    sbuf_putc(out, '\n');
+}
+
 void compare_outages(const struct comparison *c, struct sbuf *out)
 {
+    for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n && !c->outage.len; load++)
+        for (uint32_t side = 0; side < compare_sides(c); side++)
+            say_overloaded(c, load, side, out);
     sbuf_puts(out, sbuf_cstr(&c->outage));
     for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n && !c->outage.len; load++) {
         for (uint32_t side = 0; side < compare_sides(c); side++) {
@@ -493,8 +540,6 @@ static void side_notes(const struct comparison *c, uint32_t side, struct sbuf *o
     const struct compare_target *t = &c->targets[side];
     const char *name = c->alone ? "the cluster" : side ? "B" : "A";
     sync_notes(c, side, name, out);
-    if (c->ramps && c->loads[0].sides[side].throttled)
-        sbuf_printf(out, "Warning: a quota throttled %s during the search, " LOAD_QUOTA_ADVICE ".\n", name);
     if (t->default_replicas > t->replicas)
         sbuf_printf(
             out,

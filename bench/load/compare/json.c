@@ -4,6 +4,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "bench/load/capacity/result.h"
 #include "engine/base/json_write.h"
 
 static void text_or_null(struct sbuf *out, const char *name, const char *text)
@@ -69,6 +70,10 @@ static void load_json(const struct comparison *c, const struct compare_load *loa
         compare_warnings(c, load, metric, &warnings);
     }
     sbuf_putc(out, ']');
+    for (uint32_t side = 0; side < compare_sides(c); side++) {
+        struct cost cost = cost_median(load->sides[side].costs, compare_rounds(c, load));
+        cost_json(&cost, side ? "cost_b" : "cost_a", out);
+    }
     sbuf_puts(&warnings, sbuf_cstr(&load->notes));
     lines_json(out, "warnings", &warnings);
     for (int side = 0; side < 2; side++) {
@@ -91,10 +96,27 @@ static void origin_json(const struct comparison *c, struct sbuf *out)
     sbuf_putc(out, ']');
 }
 
+// The members of a single run, and those that a search adds.
+static void lone_search_json(const struct comparison *c, struct sbuf *out)
+{
+    const char *run = sbuf_cstr(&c->run_json);
+    size_t start = out->len;
+    sbuf_printf(out, "%.*s", (int)(strrchr(run, '}') - run), run);
+    json_put_bool(out, "complete", !c->failed);
+    lines_json(out, "notes", &c->notes);
+    capacity_json(c->capacity, out);
+    sbuf_puts(out, "}\n");
+    json_space(out, start);
+}
+
 void compare_json(const struct comparison *c, struct sbuf *out)
 {
     struct sbuf text = {0};
     size_t start = out->len;
+    if (c->run_json.len) {
+        lone_search_json(c, out);
+        return;
+    }
     sbuf_putc(out, '{');
     bool valid = true;
     for (const struct compare_load *load = c->loads; load < c->loads + c->loads_n; load++)
@@ -103,7 +125,10 @@ void compare_json(const struct comparison *c, struct sbuf *out)
     origin_json(c, out);
     json_put_bool(out, "complete", !c->failed);
     json_put_real(out, "confidence", VERDICT_CONFIDENCE / 100.0, 6);
-    compare_summary(c, &text);
+    if (c->capacity)
+        capacity_sentence(c->capacity, &text);
+    else
+        compare_summary(c, &text);
     text_or_null(out, "summary", sbuf_cstr(&text));
     sbuf_reset(&text);
     compare_outages(c, &text);
@@ -115,10 +140,8 @@ void compare_json(const struct comparison *c, struct sbuf *out)
         if (compare_is_measured(c, load))
             load_json(c, load, out);
     sbuf_putc(out, ']');
-    for (uint32_t side = 0; c->ramps && side < compare_sides(c); side++) {
-        json_put_name(out, side ? "ramp_b" : "ramp_a");
-        ramp_json(&c->ramps[side], out);
-    }
+    if (c->capacity)
+        capacity_json(c->capacity, out);
     sbuf_puts(out, "}\n");
     json_space(out, start);
 }

@@ -324,4 +324,5 @@ void compare_free(struct comparison *c)
     sbuf_free(&c->notes);
     sbuf_free(&c->outage);
     sbuf_free(&c->recording);
+    sbuf_free(&c->run_json);
 }

@@ -7,7 +7,6 @@
 #include "bench/load/checks.h"
 #include "bench/load/cost/cost.h"
 #include "bench/load/existing.h"
-#include "bench/load/replay/ramp.h"
 #include "bench/load/verdict.h"
 
 struct capacity;
@@ -149,10 +148,10 @@ struct comparison {
     struct sbuf notes;               // as a load's
     struct sbuf outage;              // of a single run: see report_alarms
     const struct capacity *capacity; // of a search, in place of the rounds; else NULL
+    struct sbuf run_json; // of a search on one cluster without a recording: its JSON, but for `capacity`
     // Of a replay; else NULL or empty.
     const char *unit;      // what a scale of 1 is
     struct sbuf recording; // as `sluice bench show` prints it
-    struct ramp *ramps;    // A's and B's, in place of the first load's rounds
 };
 
 static inline uint32_t compare_sides(const struct comparison *c)
@@ -173,7 +172,6 @@ void compare_free(struct comparison *c);
 // ---- figures.c: judging ---------------------------------------------------------------------------------------------
 // The rounds that all sides have finished. Nothing else is presented.
 uint32_t compare_rounds(const struct comparison *c, const struct compare_load *load);
-bool compare_is_ramp(const struct comparison *c, const struct compare_load *load);
 bool compare_is_measured(const struct comparison *c, const struct compare_load *load);
 
 struct compare_spread {

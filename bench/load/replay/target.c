@@ -22,6 +22,7 @@ struct errand {
     int (*work)(struct errand *e); // 0, or -errno with client_error
     struct target *target;
     uint32_t groups;
+    target_group_name *name;
     struct client *client;
     struct arena arena;
     char err[1024];
@@ -117,7 +118,7 @@ static int delete_groups(struct errand *e)
 {
     for (uint32_t i = 0; i < e->groups; i++) {
         char name[256];
-        member_group(e->plan, i, name, sizeof(name));
+        e->name(e->plan, i, name, sizeof(name));
         struct kp_str id = kp_str_of(name);
         struct kp_delete_groups_response response;
         arena_reset(&e->arena);
@@ -133,10 +134,16 @@ static int delete_groups(struct errand *e)
     return 0;
 }
 
-void target_delete_groups(const struct plan *plan, struct link_security *security, uint32_t groups)
+bool target_delete_groups(const struct plan *plan, struct link_security *security, uint32_t groups,
+                          target_group_name *name)
 {
-    struct errand e = {.plan = plan, .security = security, .work = delete_groups, .groups = groups};
-    if (groups && client_program(errand_fiber, &e, e.err, sizeof(e.err)))
-        load_say("groups %s* are left on %s (%s): they expire when their topics are gone",
-                 plan->group[0] ? plan->group : plan->topic, plan->brokers, e.err);
+    struct errand e = {
+        .plan = plan, .security = security, .work = delete_groups, .groups = groups, .name = name};
+    char first[256];
+    if (!groups || !client_program(errand_fiber, &e, e.err, sizeof(e.err)))
+        return true;
+    name(plan, 0, first, sizeof(first));
+    load_say("groups such as %s are left on %s (%s): they expire when their topics are gone", first,
+             plan->brokers, e.err);
+    return false;
 }

@@ -23,7 +23,9 @@ double target_broker_bytes(const struct target *t, double bytes, double partitio
 // Whether that, and the largest partition in one directory, fill at most 90 % of the free space; true if it is unknown.
 bool target_has_room(const struct target *t, double bytes, double partition_bytes);
 
-// Deletes the plan's first `groups` groups, as member_group names them. Warns of one that is left.
-void target_delete_groups(const struct plan *plan, struct link_security *security, uint32_t groups);
+// Deletes the plan's first `groups` groups, as member_group or committer_group names them. False after a warning that one is left.
+typedef void target_group_name(const struct plan *plan, uint32_t index, char *out, size_t cap);
+bool target_delete_groups(const struct plan *plan, struct link_security *security, uint32_t groups,
+                          target_group_name *name);
 
 #endif

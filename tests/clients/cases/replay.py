@@ -337,21 +337,23 @@ def ramp_on_both(ctx, source, target, file):
     out, err = sluice(ctx, "bench", "compare", source.bootstrap, target.bootstrap, *one_pass(ctx, file)[1], "--same-cluster", "--warm=0",
                       "--rounds=1", "ramp.p99.ms=60000", "ramp.to=2", "--html", page, "--json", raw,
                       "--a-config", "write.caching=true")
-    same(4, err.count("the replay writes"), f"estimates of the bytes, for the search and its confirmation, in: {err}")
-    for side in "AB":
-        check(f"\n{side} keeps p99 under 60000 ms at 2 times" in out, out)
+    same(2, err.count("the replay writes"), f"estimates of the bytes in: {err}")
+    result = json.loads(raw.read_text())
+    for side in "ab":
+        found = result[f"ramp_{side}"]
+        same((2, False, [1, 2, 2]), (found["scale"], found["exact"], [step["scale"] for step in found["steps"]]), f"the ramp of {side}")
+    check("at least 2 times" in " ".join(out.split()) and not result["capacity"]["winner"], out)
     check(["syncs", "before", "ack", "partly", "yes"] in [line.split() for line in out.splitlines()], out)
     check("Warning: the sides sync differently. In the load replay, A syncs only these" in out, out)  # its transactions
     check("Assumed" in out and "a replay does not" in out, out)
-    runs = json.loads(raw.read_text())["loads"][0]
+    runs = result["loads"][0]
     for a, b in zip(runs["a"], runs["b"], strict=True):
         differing = {key for key in a["plan"] if a["plan"][key] != b["plan"][key]}
         same({"brokers", "topic", "group", "topic.config"}, differing, "keys that differ")
         same(a["totals"]["acked"], b["totals"]["acked"], "records on A and B")
     marks = [e.tag for e in ET.fromstring(page.read_text()).findall(".//svg")[0].iter() if "mark" in e.get("class", "")]
     same(["circle", "circle", "path", "path"], marks, "points of the ramp's plot: A's circles and B's triangles")
-    check("confirmation: scale=2" in out and "of 1 rounds, and B in" in out and "is better" not in out, out)
-    for part in ("in the busiest second", "MB/s on average", "service p99"):
+    for part in ("in the busiest second", "MB/s on average"):
         check(part in page.read_text(), f"the page lacks {part!r}")
 
 

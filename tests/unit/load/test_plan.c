@@ -77,9 +77,9 @@ static void transactors(void **state)
     assert_int_equal(plan_check(p, err, sizeof(err)), 0);
     assert_true(plan_writes(p));
     wrong(p, "partitions=7", "txn.partitions is at most partitions");
-    wrong(p, "rate=5", "a rate");
-    assert_int_equal(plan_set_pair(p, "rate=0", err, sizeof(err)), 0);
     assert_int_equal(plan_set_pair(p, "partitions=8", err, sizeof(err)), 0);
+    assert_int_equal(plan_set_pair(p, "rate=5", err, sizeof(err)), 0);
+    assert_int_equal(plan_check(p, err, sizeof(err)), 0);
     wrong(p, "compression=zstd", "nor compress");
     plan_free(p);
 }

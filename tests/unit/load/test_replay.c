@@ -1,7 +1,6 @@
-// What a replay makes of a recording: bodies, topics, producers and groups; and the ramp's search.
+// What a replay makes of a recording: bodies, topics, producers and groups.
 #include "recorded.h"
 
-#include "bench/load/replay/ramp.h"
 #include "bench/load/replay/replay.h"
 #include "bench/load/replay/target.h"
 #include "engine/base/crc32c.h"
@@ -259,50 +258,6 @@ static void room_on_the_fullest_broker(void **state)
     assert_true(target_has_room(&(struct target){.brokers = 3, .free_bytes = -1}, 1e18, 1e18));
 }
 
-// ---- the ramp -------------------------------------------------------------------------------------------------------
-// A cluster that carries `capacity`, and a generator that is late above `generator`.
-static const char *search(struct ramp *r, double capacity, double generator)
-{
-    static char sentence[256];
-    struct sbuf text;
-    *r = (struct ramp){.bound_ms = 20, .first = 1, .highest = 100};
-    for (double scale; (scale = ramp_next(r)) > 0;)
-        ramp_add(r, (struct ramp_step){.scale = scale,
-                                       .p99_ms = scale > capacity    ? 500
-                                                 : scale > generator ? 40
-                                                                     : 5,
-                                       .late_ms = scale > generator ? 30 : 0});
-    sbuf_init(&text);
-    ramp_sentence(r, "A", "today's traffic", &text);
-    snprintf(sentence, sizeof(sentence), "%s", sbuf_cstr(&text));
-    sbuf_free(&text);
-    return sentence;
-}
-
-static void the_ramp_finds_the_capacity(void **state)
-{
-    struct ramp r;
-    bool exact;
-    for (int i = 0; i < 95; i++) {
-        double capacity = 0.14 * pow(1.07, i);
-        search(&r, capacity, INFINITY);
-        double found = ramp_result(&r, &exact);
-        assert_true(exact && found <= capacity && found > capacity / 1.11 && r.steps_n <= 12);
-    }
-    assert_string_equal(search(&r, 3.15, INFINITY), "A keeps p99 under 20 ms up to 3 times today's traffic.");
-    has(search(&r, 0.01, INFINITY), "A does not keep p99 under 20 ms, even at 0.13 times");
-    has(search(&r, 1000, INFINITY),
-        "at 100 times today's traffic, and may carry more: the ramp goes no higher");
-    assert_int_equal(ramp_judge(&r, &(struct ramp_step){.p99_ms = 1, .fell_behind = true}), RAMP_FAILS);
-}
-
-static void a_late_generator_is_not_the_clusters_limit(void **state)
-{
-    struct ramp r;
-    has(search(&r, 50, 4), "at 4 times today's traffic, and may carry more: the generator itself was late");
-    has(search(&r, 50, 0), "A has no result: the generator itself was late");
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -314,8 +269,6 @@ int main(void)
         cmocka_unit_test(a_share_of_the_partitions),
         cmocka_unit_test(plans_that_are_refused),
         cmocka_unit_test(room_on_the_fullest_broker),
-        cmocka_unit_test(the_ramp_finds_the_capacity),
-        cmocka_unit_test(a_late_generator_is_not_the_clusters_limit),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

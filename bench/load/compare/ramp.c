@@ -1,0 +1,398 @@
+// The session that searches for the highest rate, or for a replay's highest scale. It runs the steps that capacity/search.h orders.
+#include "bench/load/compare/compare_private.h"
+
+#include <math.h>
+#include <signal.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "bench/load/bounds.h"
+#include "bench/load/capacity/defaults.h"
+#include "bench/load/capacity/room.h"
+#include "bench/load/capacity/step.h"
+#include "bench/load/load.h"
+#include "bench/load/replay/replay.h"
+#include "bench/load/unused.h"
+#include "engine/base/must.h"
+
+static const double CLOSING_SHARE =
+    1 / 12.0; // of the time limit, for a cluster that hangs, the report and the deletions
+static const double CLOSING_S = 60; // they get at least so long, however short the limit is
+static const double FREEING_S = 75; // Kafka removes a deleted topic's files after a minute
+static const double HEALTH_SHARE =
+    0.25; // of the time that is left, at most, for replicas to catch up after an overload
+// For the estimate: steps of a usual search, and the seconds that one needs to connect and to form groups.
+enum { USUAL_WARM_STEPS = 4, USUAL_STEPS = 10, CONNECT_S = 1, JOIN_S = 3 };
+
+struct ramp {
+    struct session *session;
+    struct plan *plan;
+    struct capacity result;
+    struct search search;
+    struct search_order order;
+    struct room rooms[2];
+    double began;
+    bool bounds_met;
+    struct sbuf bounds;                            // as judged at the latest step
+    struct plan *leftovers[2][CAPACITY_STEPS_MAX]; // of the steps whose groups are still to be deleted
+    uint32_t leftovers_n[2];
+};
+
+static double clock_s(void)
+{
+    struct timespec now;
+    clock_gettime(CLOCK_MONOTONIC, &now);
+    return (double)now.tv_sec + (double)now.tv_nsec / 1e9;
+}
+
+static double elapsed_s(const struct ramp *r)
+{
+    return clock_s() - r->began;
+}
+
+static double left_s(const struct ramp *r)
+{
+    return r->search.rules.limit_s - elapsed_s(r);
+}
+
+static struct contender *contender_of(const struct ramp *r, uint32_t side)
+{
+    return &r->session->contenders[0][side];
+}
+
+static const char *unit_name(const struct ramp *r)
+{
+    static const char *const NAMES[] = {[CAPACITY_RECORDS] = "records/s",
+                                        [CAPACITY_OFFSETS] = "offsets/s",
+                                        [CAPACITY_TRANSACTIONS] = "transactions/s",
+                                        [CAPACITY_SCALE] = "times"};
+    return NAMES[r->result.unit];
+}
+
+// ---- the time limit -------------------------------------------------------------------------------------------------
+static char last_words[512];
+
+static void on_alarm(int number)
+{
+    (void)number;
+    ssize_t ignored = write(STDERR_FILENO, last_words, strlen(last_words));
+    (void)ignored;
+    _exit(1);
+}
+
+// Each request has a timeout, but a cluster that responds very slowly can draw out any number of them.
+static void end_at(const struct ramp *r, double seconds)
+{
+    if (isinf(seconds))
+        return;
+    (void)snprintf(last_words, sizeof(last_words),
+                   "\nsluice bench: the time is up (ramp.limit.s), and a cluster does not respond. Topics "
+                   "and groups with "
+                   "%016llx in their names may be left: remove them with `sluice topic delete` and `sluice "
+                   "group delete`\n",
+                   (unsigned long long)r->session->tag);
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, NULL);
+    alarm((unsigned)fmax(seconds - elapsed_s(r), 1));
+}
+
+// ---- before the first step ------------------------------------------------------------------------------------------
+static int inspect(const struct ramp *r, uint32_t side, struct target *out)
+{
+    const struct compare_config *config = r->session->config;
+    struct plan *plan = plan_copy(r->plan);
+    char err[1024];
+    SL_ASSERT(plan_set(plan, "brokers", config->brokers[side], err, sizeof(err)) == 0);
+    int rc = target_inspect(plan, config->security[side], out, err, sizeof(err));
+    plan_free(plan);
+    if (rc && r->session->result.loads_n)
+        return compare_fail(contender_of(r, side), err);
+    if (rc)
+        load_say("%s: %s", config->brokers[side], err);
+    return rc != 0;
+}
+
+// Returns 2 after a message if the load cannot be searched.
+static int check_load(const struct ramp *r)
+{
+    const struct compare_config *config = r->session->config;
+    const char *why = compare_unsuitable_topic(r->plan, config->alone);
+    char err[1024];
+    if (!why && !r->plan->recorded && plan_check(r->plan, err, sizeof(err)))
+        why = err;
+    if (!why && config->schedules && schedule_fit(config->schedules, r->plan, err, sizeof(err)))
+        why = err;
+    if (why)
+        load_say("%s", why);
+    return why ? 2 : 0;
+}
+
+static void announce(const struct ramp *r, const struct search_rules *rules, double limit_s)
+{
+    const struct capacity *c = &r->result;
+    double warm = fmin(fmax(USUAL_WARM_STEPS, rules->warm_least), rules->warm_most), rounds = c->rounds + 1;
+    double loaded_s = warm * rules->warm_s + USUAL_STEPS * c->step_s + rounds * c->round_s;
+    double idle_s = (warm + USUAL_STEPS + rounds) * (CONNECT_S + (plan_has_groups(r->plan) ? JOIN_S : 0));
+    double rate = c->unit == CAPACITY_SCALE ? 1 : c->unit == CAPACITY_TRANSACTIONS ? 1e3 : 1e5;
+    char limit[48] = "";
+    if (!isinf(limit_s))
+        (void)snprintf(limit, sizeof(limit), ", and at most %.3g", limit_s / 60);
+    load_say("the search for the highest rate with a p99 of at most %g ms takes about %.0f minutes%s",
+             c->bound_ms, ceil(fmin(c->sides_n * (loaded_s + idle_s), limit_s) / 60), limit);
+    for (uint32_t side = 0; side < c->sides_n; side++) {
+        const struct room *room = &r->rooms[side];
+        load_say("%s: it overloads this cluster, and writes about %.1f GB%s for each %.0f %s that it "
+                 "sustains; it keeps at "
+                 "most %.1f GB on a broker, %s",
+                 contender_of(r, side)->label, loaded_s * rate * room->bytes / 1e9,
+                 r->plan->compression ? " before compression" : "", rate, unit_name(r),
+                 room_broker_bytes(room) / 1e9,
+                 room->first.free_bytes < 0 ? "whose free space is unknown (DescribeLogDirs)"
+                                            : "half of the free space");
+    }
+}
+
+static int measure_rooms(struct ramp *r, const struct target *targets, struct search_rules *rules)
+{
+    double longest_s = fmax(rules->warm_s, fmax(r->result.step_s, r->result.round_s));
+    char err[1024];
+    for (uint32_t side = 0; side < r->result.sides_n; side++) {
+        struct contender *k = contender_of(r, side);
+        if (room_init(&r->rooms[side], &targets[side], k->plan, r->session->config->replay, err,
+                      sizeof(err))) {
+            load_say("%s", err);
+            return 2;
+        }
+        rules->room[side] = room_highest_rate(&r->rooms[side], longest_s);
+        if (rules->room[side] < rules->lowest)
+            return compare_fail(k, "its disks have no room for a step at the lowest rate");
+    }
+    return 0;
+}
+
+// Returns 2 after a message if not even a search that holds at its first rate could end in time.
+static int check_time(const struct ramp *r, const struct search_rules *rules)
+{
+    const struct capacity *c = &r->result;
+    double least_s = c->sides_n * (rules->warm_least * rules->warm_s + c->step_s + c->rounds * c->round_s);
+    if (least_s <= (1 - CLOSING_SHARE) * rules->limit_s)
+        return 0;
+    load_say("ramp.limit.s=%g: the shortest search takes %.0f s: raise it, or shorten the steps, --rounds or "
+             "--warm",
+             rules->limit_s, ceil(least_s / (1 - CLOSING_SHARE)));
+    return 2;
+}
+
+static int prepare(struct ramp *r)
+{
+    struct session *s = r->session;
+    const struct compare_config *config = s->config;
+    struct target targets[2] = {{.brokers = UINT32_MAX}, {.brokers = UINT32_MAX}};
+    defaults_load(r->plan, 1);
+    int status = check_load(r);
+    for (uint32_t side = 0; side < r->result.sides_n && !status; side++)
+        status = inspect(r, side, &targets[side]);
+    if (status)
+        return status;
+    defaults_load(r->plan, SL_MIN(targets[0].brokers, targets[1].brokers));
+    unused_warn(r->plan);
+    compare_add(s, NULL, NULL, r->plan);
+    status = config->replay ? compare_replay_admit(s) : 0;
+    // All topics first: a cluster that cannot take the load shows at once, and an existing topic's size becomes known.
+    for (uint32_t side = 0; side < r->result.sides_n && !status; side++)
+        status = compare_run_once(contender_of(r, side), contender_of(r, side)->plan, NULL);
+    struct search_rules rules = defaults_rules(r->plan, config->warm_given ? config->warm_s : -1, &r->result);
+    status = status ? status : measure_rooms(r, targets, &rules);
+    status = status ? status : check_time(r, &rules);
+    if (status)
+        return status;
+    r->result.end_to_end = step_is_end_to_end(contender_of(r, 0)->plan);
+    if (config->replay)
+        rules.highest = fmin(rules.highest, replay_scale_max(config->replay));
+    if (!config->quiet)
+        announce(r, &rules, rules.limit_s);
+    double limit_s = rules.limit_s;
+    rules.limit_s *= 1 - CLOSING_SHARE;
+    end_at(r, fmax(limit_s - 1, rules.limit_s + CLOSING_S));
+    search_init(&r->search, &rules, &r->result);
+    return 0;
+}
+
+// ---- a step ---------------------------------------------------------------------------------------------------------
+// One cluster's JSON is that of its latest run, with the steps and the result of the whole search. Bounds apply to the same.
+static void report_as_one_run(struct ramp *r, const struct conduct *latest)
+{
+    const struct capacity_side *side = &r->result.sides[0];
+    struct conduct *c = memcpy(must_calloc(1, sizeof(*c)), latest, sizeof(*c));
+    c->ramp_best = side->rate;
+    c->searched = true;
+    for (const struct capacity_step *s = side->steps; s < side->steps + side->steps_n; s++)
+        if (s->phase != CAPACITY_WARM && c->steps_n < SL_ARRAY_LEN(c->steps))
+            c->steps[c->steps_n++] = (struct conduct_step){.rate = s->offered,
+                                                           .achieved = s->achieved,
+                                                           .p50 = (uint64_t)llround(s->p50_ms * 1e3),
+                                                           .p99 = (uint64_t)llround(s->p99_ms * 1e3),
+                                                           .p999 = (uint64_t)llround(s->p999_ms * 1e3),
+                                                           .max = (uint64_t)llround(s->max_ms * 1e3),
+                                                           .good = s->failure == CAPACITY_SUSTAINED};
+    sbuf_reset(&r->session->result.run_json);
+    sbuf_reset(&r->bounds);
+    report_json(c, &r->session->result.run_json);
+    r->bounds_met = bounds_judge(c, &r->bounds, NULL);
+    free(c);
+}
+
+static void say_step(const struct ramp *r, const struct contender *k, const struct capacity_step *step)
+{
+    const struct search_order *o = &r->order;
+    if (o->phase == CAPACITY_WARM)
+        load_say("%s: warming at %.10g %s: it carried %.*f", k->label, o->rate, unit_name(r),
+                 r->result.unit == CAPACITY_SCALE ? 2 : 0, fmin(step->achieved, step->consumed));
+    else
+        load_say("%s: %s %.10g %s: p99 %.2f ms, %s%s", k->label,
+                 o->phase == CAPACITY_SEARCH ? "trying" : "confirming", o->rate, unit_name(r), step->p99_ms,
+                 step_verdict(step), step->generator ? ", perhaps because of the generator" : "");
+}
+
+static int keep_step(const struct conduct *c, void *arg)
+{
+    struct contender *k = arg;
+    struct ramp *r = k->session->ramp;
+    const struct plan *p = c->run->plan;
+    // A run deletes its own groups, unless the cluster was behind at its end. A replay's are deleted as in any comparison.
+    if (!p->recorded && plan_has_groups(p) && (c->unacknowledged || !plan_has_own_groups(p)))
+        r->leftovers[k->side][r->leftovers_n[k->side]++] = plan_copy(p);
+    if (compare_check_faults(c, k))
+        return 1;
+    if (!c->total.ack.count && !c->made_all && !c->unsent && r->order.phase != CAPACITY_WARM)
+        return compare_fail(k, p->recorded ? "no batch was due in the measured time: raise duration.s"
+                                           : "no record was due in the measured time: raise ramp.step.s");
+    struct capacity_step step = step_of(c);
+    search_add(&r->search, elapsed_s(r), step);
+    compare_keep_run(k->result, k->load, k->side, c);
+    if (c->failed[CHECK_COMPRESSION][0])
+        compare_warn_once(k, "", c->failed[CHECK_COMPRESSION]);
+    if (r->result.sides_n == 1 && !p->recorded)
+        report_as_one_run(r, c);
+    if (!k->session->config->quiet)
+        say_step(r, k, &step);
+    return 0;
+}
+
+// Both sides' topics go, because the clusters may share a disk.
+static int renew_topics(struct ramp *r)
+{
+    if (!r->session->config->quiet)
+        load_say("deleting the topics, to make room on the disks");
+    int status = compare_drop(r->session, 0);
+    for (uint32_t side = 0; side < r->result.sides_n && !status; side++) {
+        r->rooms[side].written = 0;
+        status = compare_run_once(contender_of(r, side), contender_of(r, side)->plan, NULL);
+    }
+    return status;
+}
+
+static int make_room(struct ramp *r, bool *fits)
+{
+    const struct search_order *o = &r->order;
+    const struct room *room = &r->rooms[o->side];
+    struct target now;
+    int status = inspect(r, o->side, &now);
+    *fits = !status && room_fits(room, &now, o->rate, o->seconds);
+    if (status || *fits || r->session->config->keep_topics || !r->plan->create)
+        return status;
+    status = renew_topics(r);
+    for (double until = clock_s() + fmin(FREEING_S, left_s(r) - o->seconds); !status; usleep(250000)) {
+        status = inspect(r, o->side, &now);
+        *fits = !status && room_fits(room, &now, o->rate, o->seconds);
+        if (*fits || clock_s() >= until || load_interrupted())
+            break;
+    }
+    return status;
+}
+
+static int run_step(struct ramp *r)
+{
+    const struct search_order *o = &r->order;
+    struct contender *k = contender_of(r, o->side);
+    char group[256], err[64];
+    bool fits;
+    int status = make_room(r, &fits);
+    if (status || load_interrupted())
+        return 1;
+    if (!fits) {
+        search_stop(&r->search, o->side, CAPACITY_DISK);
+        return 0;
+    }
+    compare_await_health(k, fmin(r->session->config->settle_s, HEALTH_SHARE * (left_s(r) - o->seconds)));
+    struct plan *plan = plan_copy(k->plan);
+    defaults_step(plan, o);
+    if (plan->group[0] && !plan->recorded) { // a new one has no backlog of an earlier step
+        (void)snprintf(group, sizeof(group), "%.160s-%016llx-%c%u", k->plan->group,
+                       (unsigned long long)r->session->tag, 'a' + o->side, r->result.sides[o->side].steps_n);
+        SL_ASSERT(plan_set(plan, "group", group, err, sizeof(err)) == 0);
+    }
+    r->rooms[o->side].written += o->rate * o->seconds;
+    status = load_interrupted() || compare_run_once(k, plan, keep_step);
+    plan_free(plan);
+    return status;
+}
+
+// ---- the whole ------------------------------------------------------------------------------------------------------
+// One failure ends it for that side, because each further one could cost a timeout.
+static void delete_groups(struct ramp *r, uint32_t side)
+{
+    const struct contender *k = contender_of(r, side);
+    bool ok = true;
+    if (r->plan->committers && r->rooms[side].written + r->result.sides[side].steps_n > 0)
+        ok = target_delete_groups(k->plan, k->security, (uint32_t)k->plan->groups, committer_group);
+    for (uint32_t i = 0; i < r->leftovers_n[side]; i++) {
+        struct plan *p = r->leftovers[side][i];
+        ok = ok &&
+             target_delete_groups(p, k->security,
+                                  (uint32_t)p->subscriptions * plan_groups_per_subscription(p), member_group);
+        plan_free(p);
+    }
+}
+
+static void clean_up(struct session *s)
+{
+    for (uint32_t side = 0; side < s->ramp->result.sides_n; side++)
+        delete_groups(s->ramp, side);
+}
+
+int compare_ramp(struct session *s, const struct plan *given)
+{
+    struct ramp *r = s->ramp = must_calloc(1, sizeof(*r));
+    struct capacity *result = &r->result;
+    r->session = s;
+    r->began = clock_s();
+    r->plan = plan_copy(given);
+    r->plan->groups_tag = s->tag;
+    r->bounds_met = true;
+    result->facts = &s->result;
+    result->plan = r->plan;
+    result->sides_n = compare_sides(&s->result);
+    result->unit = step_unit(given);
+    result->bound_ms = given->ramp_p99_ms;
+    result->rounds = s->config->rounds ? s->config->rounds : DEFAULTS_ROUNDS;
+    s->result.capacity = result;
+    s->clean_up = clean_up;
+    int status = prepare(r);
+    while (!status && search_next(&r->search, elapsed_s(r), &r->order))
+        status = run_step(r);
+    if (r->search.result)
+        search_finish(&r->search);
+    result->seconds = elapsed_s(r);
+    sbuf_puts(&s->result.notes, sbuf_cstr(&r->bounds));
+    if (!r->bounds_met && s->config->json && strcmp(s->config->json, "-") == 0)
+        (void)fputs(sbuf_cstr(&r->bounds), stderr);
+    bool confirmed = result->sides[0].rate > 0 && result->sides[result->sides_n - 1].rate > 0;
+    status = compare_close(s, status);
+    alarm(0);
+    status = status ? status : !r->bounds_met ? BOUNDS_MISSED : !confirmed ? CHECKS_FAILED : 0;
+    sbuf_free(&r->bounds);
+    plan_free(r->plan);
+    free(r);
+    return status;
+}
