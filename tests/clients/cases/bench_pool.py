@@ -42,16 +42,19 @@ def json_of_any_size(ctx, broker):
 
 def each_record_has_its_time(ctx, broker):
     """The one batch leaves with its last record. The first was due 450 ms earlier, and is as much later at a consumer."""
-    words = "e2e compression=lz4 rate=20 records=10 linger.ms=60000 subscriptions=2"
-    loads = {"": True, "idempotence=0 threads=2": True, "topic.config=compression.type=gzip": True,
+    words = "e2e compression=lz4 rate=20 records=10 linger.ms=60000"
+    loads = {"": True, "idempotence=0": True, "topic.config=compression.type=gzip": True,
              "topic.config=message.timestamp.type=LogAppendTime": False}  # fmt: skip
     for more, has_pool in loads.items():
         run = Load(ctx, broker, f"{words} {more}")
         times = run.result["e2e_us"]
-        same((has_pool, 20), (pooled(run.result), times["count"]), f"{more}: a pool, and times")
+        same((has_pool, 10), (pooled(run.result), times["count"]), f"{more}: a pool, and times")
         same([10], [head.count for head in run.heads()], "batches")
         near(225_000, times["max"] - times["mean"], 0.001, f"{more}: microseconds from the mean to the maximum")
         check(times["max"] >= 450_000, f"{more}: {times}")
+    for rate in ("rate=5000 linger.ms=3", "rate=0"):
+        result = Load(ctx, broker, f"e2e compression=lz4 records=500 producers=2 subscriptions=3 threads=2 {rate}").result
+        same((True, 1500), (pooled(result), result["e2e_us"]["count"]), f"{rate}: a pool, and the times of three readers")
 
 
 def rebuilt_batches_count_from_their_first_record(ctx, broker):
