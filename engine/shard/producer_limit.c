@@ -68,6 +68,14 @@ static uint64_t evict_by(const struct eviction *v, enum producer_eviction_rule r
     return evicted;
 }
 
+// Timestamps can be wrong, and a retry of an evicted producer is stored twice. So they decide only when the room is needed.
+static bool needs_room(const struct shard *s)
+{
+    const struct producer_budget *b = s->cfg.producers;
+    return producer_budget_is_tight(b) &&
+           (producer_budget_is_overfull(b) || b->refusals != s->eviction.refusals);
+}
+
 // The longest idle go first.
 static void evict_fiber(void *arg)
 {
@@ -80,9 +88,12 @@ static void evict_fiber(void *arg)
             v.keys[v.n++] = p->key;
     for (size_t i = 0; i < SL_ARRAY_LEN(IDLE_S); i++)
         (void)evict_by(&v, EVICT_IDLE, IDLE_S[i]);
+    s->eviction.by_timestamps = needs_room(s);
+    s->eviction.refusals = s->cfg.producers->refusals;
+    // A refusal costs a log only its oldest quarter. Otherwise one shard of many would lose its newest entries too.
     bool overfull = producer_budget_is_overfull(s->cfg.producers);
-    while (overfull && (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0)))
-        continue;
+    for (bool more = s->eviction.by_timestamps; more;)
+        more = (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0)) && overfull;
     free(v.keys);
     s->eviction.not_before =
         tight && producer_budget_is_near(s->cfg.producers) ? reactor_now(s->r) + TICK_NS : 0;
@@ -101,7 +112,9 @@ static void publish(const struct shard *s, uint64_t used)
 
 static void evict(struct shard *s)
 {
-    if (s->eviction.running || s->stopping || reactor_now(s->r) < s->eviction.not_before)
+    bool in_vain =
+        reactor_now(s->r) < s->eviction.not_before && (s->eviction.by_timestamps || !needs_room(s));
+    if (s->eviction.running || s->stopping || in_vain)
         return;
     s->eviction.running = true;
     shard_spawn(s, evict_fiber, s);
@@ -120,6 +133,8 @@ static void look(struct shard *s)
                      (unsigned long long)b->used, (unsigned long long)producer_budget_limit(b));
     if (producer_budget_is_tight(b))
         evict(s);
+    else
+        s->eviction.refusals = b->refusals;
 }
 
 // Another shard's new producers may need what is idle here.
@@ -137,10 +152,7 @@ void producer_limit_start(struct shard *s)
 {
     if (!s->cfg.producers || s->stopping)
         return;
-    s->eviction.not_before = 0; // a follower that has filled the budget waits for one tick at most
     look(s);
-    if (s->eviction.ticks == PRODUCER_IDLE_S) // What the start has loaded is idle by now.
-        s->cfg.producers->spared = 0;
     if (++s->eviction.ticks % UNHURRIED_TICKS == 0 && producer_budget_borrows(s->cfg.producers))
         evict(s);
     refused_ids_trim(&s->refused_ids, reactor_now(s->r));
@@ -209,6 +221,8 @@ static bool has_room(struct part *p, enum producer_claim claim)
         log_limits_exempt(p->log))
         return true;
     reactor_count(p->s->r, METRIC_PRODUCERS_REFUSED, 1);
+    p->s->cfg.producers->refusals++;
+    look(p->s);
     return false;
 }
 

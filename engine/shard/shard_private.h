@@ -285,8 +285,10 @@ struct shard {
     struct { // producer_limit.c
         struct timer tick;
         uint64_t not_before; // monotonic ns
+        uint64_t refusals;   // of the budget, which need no more room here
         uint32_t ticks;
         bool running;
+        bool by_timestamps; // the last eviction let them decide
     } eviction;
     struct refused_ids *refused_ids; // producer_limit.c
     struct scrubber *scrubber;       // NULL: it has none

@@ -27,20 +27,18 @@ static uint64_t unlowered(const struct producer_budget *b)
     return SL_MAX(entries, producer_budget_limit(b));
 }
 
-static uint64_t spared_of(const struct producer_budget *b)
+static uint64_t reserve_of(const struct producer_budget *b)
 {
-    uint64_t spared = b->spared, followed = b->limits.followed;
-    return SL_CANARY(STAMPS_EVICT_EARLY) ? 0 : SL_MIN(spared, followed);
+    return b->limits.entries / 8 + 1;
 }
 
+// That is more than a leader admits with both of its reserves, so only a start, a follower or a falling limit gets here.
 static uint64_t overfull_from(const struct producer_budget *b)
 {
-    return SL_MAX(spared_of(b), tight_from(unlowered(b)));
-}
-
-static uint64_t stamped_goal(const struct producer_budget *b)
-{
-    return SL_MAX(tight_from(spared_of(b)), near_from(unlowered(b)));
+    uint64_t limit = unlowered(b), followed = b->limits.followed;
+    if (SL_CANARY(STAMPS_EVICT_EARLY))
+        return tight_from(limit);
+    return SL_MIN(limit + limit / 16 + reserve_of(b), followed);
 }
 
 void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits)
@@ -51,7 +49,7 @@ void producer_budget_set_limits(struct producer_budget *b, struct producer_limit
     b->limits.entries = limits.entries;
     b->limits.loaded = limits.loaded;
     if (b->loading.on)
-        b->loading.next = 0;
+        b->loading.next = overfull_from(b);
 }
 
 void producer_budget_init(struct producer_budget *b, struct producer_limits limits, int64_t wall_ms)
@@ -59,14 +57,11 @@ void producer_budget_init(struct producer_budget *b, struct producer_limits limi
     *b = (struct producer_budget){.loading = {.on = true, .wall_ms = wall_ms}};
     producer_budget_set_limits(b, limits);
     list_init(&b->loading.states);
-    b->spared = UINT64_MAX;
 }
 
 void producer_budget_loaded(struct producer_budget *b, uint32_t now)
 {
     b->loading.on = false;
-    uint64_t used = b->used, limit = unlowered(b);
-    b->spared = used >= near_from(limit) ? SL_MAX(used, limit) + limit / 8 : 0;
     for (struct list_node *n; (n = list_pop_front(&b->loading.states));)
         list_entry(n, struct producer_state, loading)->inherited_at = now;
 }
@@ -122,7 +117,7 @@ bool producer_budget_evicts(const struct producer_budget *b, enum producer_evict
 {
     uint64_t entries = b->limits.entries;
     return b->used >=
-           (rule == EVICT_IDLE ? near_from(SL_MIN(entries, producer_budget_limit(b))) : stamped_goal(b));
+           near_from(rule == EVICT_IDLE ? SL_MIN(entries, producer_budget_limit(b)) : unlowered(b));
 }
 
 bool producer_budget_is_overfull(const struct producer_budget *b)
@@ -138,11 +133,6 @@ bool producer_budget_borrows(const struct producer_budget *b)
 bool producer_budget_is_tight(const struct producer_budget *b)
 {
     return b->used >= tight_from(producer_budget_limit(b));
-}
-
-static uint64_t reserve_of(const struct producer_budget *b)
-{
-    return b->limits.entries / 8 + 1;
 }
 
 static uint64_t small_share(const struct producer_budget *b)
@@ -313,13 +303,13 @@ static uint64_t evict_loaded(struct producer_budget *b, enum producer_eviction_r
 // A search that finds nothing is repeated only when the use has grown by an eighth, so loading takes linear time.
 void producer_budget_make_room(struct producer_budget *b)
 {
-    if (!b || !b->loading.on || b->used < b->loading.next || !producer_budget_is_overfull(b))
+    if (!b || !b->loading.on || b->used < b->loading.next)
         return;
-    uint64_t goal = stamped_goal(b), most = b->limits.loaded;
+    uint64_t goal = near_from(unlowered(b)), most = b->limits.loaded;
     b->loading.idle += evict_loaded(b, EVICT_STAMPED_LARGE, goal);
     b->loading.idle += evict_loaded(b, EVICT_STAMPED, goal);
     if (b->used >= most)
         b->loading.young += evict_loaded(b, EVICT_OLDEST, most - most / 8);
-    uint64_t next = b->used < goal ? 0 : b->used + b->used / 8 + 1;
+    uint64_t next = SL_MAX(b->used + b->used / 8 + 1, overfull_from(b));
     b->loading.next = b->used < most ? SL_MIN(next, most) : next;
 }

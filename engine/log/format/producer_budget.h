@@ -2,8 +2,9 @@
 //
 // An entry is idle after five minutes without a batch or marker, by the broker's monotonic clock. That clock has not seen what was
 // loaded from disk, or copied by a follower that is behind. Such an entry is *inherited*. It is idle five minutes after it came, or
-// sooner by its timestamp. A client chooses that, so it counts only when the budget is overfull, only for the lowest offsets of a log
-// with many entries, and only if no earlier batch is recent. An entry with an open transaction always stays.
+// sooner by its timestamp. A client chooses that, so it counts only when the budget is overfull or a producer has found no room. Even
+// then it counts only for the lowest offsets of a log with many entries, and only if no earlier batch is recent; a crash interrupts the
+// batches at the highest offsets. An entry with an open transaction always stays.
 //
 // Any thread may read a budget. A state belongs to its owner, and while the budget is loading all states belong to one thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_BUDGET_H
@@ -31,9 +32,8 @@ struct producer_budget {
     } limits;
     struct state_budget *state; // counts the entries. The owner may set it before other threads run
     _Atomic bool is_default;    // `state` decides the limit. The owner sets it
-    // For five minutes after a start that has loaded entries up to near the limit: the use below which timestamps evict none. Else 0.
-    _Atomic uint64_t spared;
-    _Atomic uint64_t returned; // entries that returning producers have taken of their reserve
+    _Atomic uint64_t returned;  // entries that returning producers have taken of their reserve
+    _Atomic uint64_t refusals;  // of batches so far; each shard makes room when it sees this rise
     _Atomic uint64_t used, states;
     _Atomic uint64_t squares; // the sum of each state's count, squared
     _Atomic uint64_t copies;  // bytes of snapshots that wait to be written
@@ -41,7 +41,7 @@ struct producer_budget {
         bool on;
         struct list_node states;
         int64_t wall_ms;
-        uint64_t next;        // it does not evict again below this use
+        uint64_t next;        // the use at which it evicts again
         uint64_t idle, young; // evicted entries
     } loading;
 };
@@ -76,8 +76,7 @@ bool producer_budget_is_near(const struct producer_budget *b);
 bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule);
 // Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
 bool producer_budget_is_tight(const struct producer_budget *b);
-// Whether timestamps may begin an eviction. That is shortly before the limit, so that a replica that catches up takes no memory from other
-// state. But a restart's retries must not be stored twice: a start loads up to b->limits.followed, and b->spared protects those.
+// Whether there are more entries than a leader admits, which would take the memory of other state.
 bool producer_budget_is_overfull(const struct producer_budget *b);
 // Whether the entries take more than their part, so that the idle ones should leave the memory to other state.
 bool producer_budget_borrows(const struct producer_budget *b);

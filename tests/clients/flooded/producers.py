@@ -146,7 +146,7 @@ def the_key_is_dynamic(ctx):
 
 
 def backfill_is_retried(ctx):
-    """Near the limit, a start forgets no producer for its old timestamps."""
+    """At the limit, a start forgets no producer for its old timestamps. New producers then take the room of the oldest."""
     with Site(ctx, 48, 1, {KEY: 1600}) as site:
         site.start()
         flood = Flood(site)
@@ -156,6 +156,11 @@ def backfill_is_retried(ctx):
             again = flood.at_leader(partition, operator.methodcaller("produce", TOPIC, partition, flood.records(stored[0], -HOUR_MS)))
             same(0, again.base_offset, f"offset of the oldest producer's retry in partition {partition}")
         same(0, site.total(EVICTED), "evictions")
+        flood.at_leader(0, operator.methodcaller("produce", TOPIC, 0, flood.records(next(flood.ids))))
+        for partition, stored in enumerate(flood.stored):
+            last = max(stored)
+            again = flood.at_leader(partition, operator.methodcaller("produce", TOPIC, partition, flood.records(stored[last], -HOUR_MS)))
+            same(last, again.base_offset, f"offset of the newest producer's retry in partition {partition}")
 
 
 def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
@@ -174,7 +179,7 @@ def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
             flood.verify()
             ((used, most),) = site.limit(LIMIT)
             same(not skew_ms, "have been evicted to start" in site.said(), "whether the log warns of young entries")
-            bound = 1.5 * most if skew_ms else producers * PARTITIONS
+            bound = 1.19 * most if skew_ms else producers * PARTITIONS  # A leader admits that much with its reserves.
             check(used < bound and site.total(EVICTED), f"{used} entries of {most} were loaded")
             site.kill_and_start()
             flood.verify()

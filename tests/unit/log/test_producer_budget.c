@@ -155,7 +155,7 @@ static void loading_evicts_idle_entries_first(void **state)
             fill(&n, log, (uint32_t)sl_rand_below(&n.rand, 1000), WALL_MS - HOUR_MS);
             fill(&n, log, log == at ? young : 1, WALL_MS - 1000);
             put(&n.logs[log], INT64_MAX - 1, 5, false); // a wrong clock, behind a recent batch
-            assert_true(n.b.used <= n.b.limits.followed);
+            assert_true(n.b.used <= limit + limit / 16 + limit / 8 + 1);
         }
         for (uint32_t log = 0; log < LOGS; log++) {
             const struct producer_state *s = &n.logs[log];
@@ -170,14 +170,15 @@ static void loading_evicts_idle_entries_first(void **state)
     }
 }
 
-static void timestamps_evict_nothing_that_a_follower_may_have(void **state)
+static void a_start_keeps_all_that_a_leader_admits(void **state)
 {
     static struct node n;
     node_up(&n, 1, 1000);
-    fill(&n, 0, (uint32_t)n.b.limits.followed, WALL_MS - HOUR_MS);
-    assert_int_equal(n.b.used, n.b.limits.followed);
-    fill(&n, 0, 1, WALL_MS - HOUR_MS);
-    assert_in_range(n.b.used, n.b.limits.entries, n.b.limits.followed - 1);
+    const uint32_t admitted = 1000 + 1000 / 16 + 1000 / 8;
+    fill(&n, 0, admitted, WALL_MS - HOUR_MS);
+    assert_int_equal(n.b.used, admitted);
+    fill(&n, 0, 2, WALL_MS - HOUR_MS);
+    assert_in_range(n.b.used, 500, 1000);
     node_down(&n);
 }
 
@@ -276,7 +277,7 @@ int main(void)
         cmocka_unit_test(open_transactions_never_stop_a_follower),
         cmocka_unit_test(only_the_broker_s_clock_makes_idle),
         cmocka_unit_test(loading_evicts_idle_entries_first),
-        cmocka_unit_test(timestamps_evict_nothing_that_a_follower_may_have),
+        cmocka_unit_test(a_start_keeps_all_that_a_leader_admits),
         cmocka_unit_test(young_entries_go_only_to_fit_in_memory),
         cmocka_unit_test(a_flooded_log_gives_its_memory_back),
         cmocka_unit_test(a_rebuilt_state_stays_near_the_live_one),

@@ -222,6 +222,26 @@ static int replicate(struct broker *b, int topic, int64_t timestamp, bool behind
     return t_replicate(b, topic, batch, n, 5, behind);
 }
 
+// Only their timestamps say that these entries are idle. They stay until a new producer finds no room.
+static void inherit(struct broker *b)
+{
+    t_own_replicas(b);
+    open_topic(b, 0, "t");
+    struct part *p = shard_find(b->s, &b->topics[0].id, 0);
+    replica_follow(p, 5);
+    for (int i = 0; i < LIMIT; i++)
+        assert_int_equal(replicate(b, 0, 1, true), 0);
+    fiber_sleep(3 * T_SECOND);
+    assert_int_equal(budget.used, LIMIT);
+    budget.refusals++; // by another shard
+    fiber_sleep(2 * T_SECOND);
+    assert_in_range(budget.used, LIMIT / 2, LIMIT * 3 / 4);
+    while (budget.used < LIMIT) // That refusal is used up.
+        assert_int_equal(replicate(b, 0, 1, true), 0);
+    fiber_sleep(3 * T_SECOND);
+    assert_int_equal(budget.used, LIMIT);
+}
+
 static void follow(struct broker *b)
 {
     t_own_replicas(b);
@@ -231,7 +251,7 @@ static void follow(struct broker *b)
         replica_follow(shard_find(b->s, &b->topics[topic].id, 0), 5);
     for (int i = 0; i < 5 * LIMIT; i++) // an old backlog does not wait
         assert_int_equal(replicate(b, 0, 1, true), 0);
-    assert_true(budget.used <= LIMIT);
+    assert_true(budget.used <= LIMIT + RESERVE + LIMIT / 8 + 1); // what a leader admits
     uint32_t taken = 0;
     while (!replicate(b, 0, 1, false))
         assert_in_range(++taken, 1, FOLLOWED);
@@ -253,6 +273,15 @@ static void a_follower_waits_and_forgets_nothing_young(struct broker *b)
 }
 T_SIM(a_follower_waits_and_forgets_nothing_young, 3)
 
+static void timestamps_decide_only_when_room_is_needed(struct broker *b)
+{
+    b->cfg.clustered = b->cfg.journal.clustered = true;
+    boot(b);
+    t_run(b, inherit);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(timestamps_decide_only_when_room_is_needed, 3)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -263,6 +292,7 @@ int main(void)
         T_SIM_ENTRY(a_new_producers_marker_waits),
         T_SIM_ENTRY(a_roll_without_its_snapshot_forgets_no_producer),
         T_SIM_ENTRY(a_follower_waits_and_forgets_nothing_young),
+        T_SIM_ENTRY(timestamps_decide_only_when_room_is_needed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -413,6 +413,7 @@ static const struct plot {
     {plot_last_leader_dies_in_its_start, SL_CANARY_NONE},
     {plot_clone_of_stopped_broker, SL_CANARY_NONE},
     {plot_backfill_is_retried, SL_CANARY_STAMPS_EVICT_EARLY},
+    {plot_backfill_is_retried_at_follower, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -56,3 +56,20 @@ void plot_backfill_is_retried(struct stage *s)
     stage_pass(s, 3 * SEC);
     put_all(s, timestamp);
 }
+
+// Nor has a follower that catches up seen them arrive.
+void plot_backfill_is_retried_at_follower(struct stage *s)
+{
+    s->settings = NEAR_THE_LIMIT;
+    stage_up(s, "412");
+    stage_create(s, "t", "12", "1");
+    stage_stop(s, 2);
+    int64_t timestamp = sim_wall_ms(s->r->w) - AGE_MS;
+    put_all(s, timestamp);
+    stage_up(s, "2");
+    stage_await_sets(s, "t", "12", "");
+    stage_kill(s, 1);
+    STAGE_AWAIT(s, stage_leader(s, "t") == 2, "the follower never leads");
+    stage_pass(s, 3 * SEC);
+    put_all(s, timestamp);
+}

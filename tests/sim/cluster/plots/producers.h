@@ -5,5 +5,6 @@
 #include "tests/sim/cluster/plots/stage.h"
 
 void plot_backfill_is_retried(struct stage *s);
+void plot_backfill_is_retried_at_follower(struct stage *s);
 
 #endif
