@@ -6,10 +6,19 @@
 
 #include "engine/io/disk.h"
 
+// What the samples have shown of a limit that is not stated.
+struct measured_limit {
+    uint64_t per_second; // 0: unknown
+    double queued_rate;  // the disk's recent rate while it queued
+    uint32_t queued;     // rises with each sample in which it did, and falls with each other one
+    uint32_t carried;    // samples in a row in which it carried `per_second` without a queue
+};
+
 // One disk's history, which belongs to one thread. Zeroed at first.
 struct disk_use {
     uint64_t at_ns, done[DISK_UNITS];
     double rate[DISK_UNITS]; // per second, over the last few seconds
+    struct measured_limit measured[DISK_UNITS];
 };
 
 // A disk's share of one limit. Zeroed is unknown.
@@ -18,8 +27,8 @@ struct disk_share {
     double percent; // above 100 if the disk exceeds a stated limit
 };
 
-// Call it about once a second for each disk. It forgets a measured limit that the disk has outgrown. Then, for each unit whose limit is
-// known, it replaces `busiest` if that is unknown or lower.
+// Call it about once a second for each disk. For each unit whose limit is known, it replaces `busiest` if that is unknown or lower.
+// While the disk does not queue, it also corrects what disk_limit returns: a slow spell is no limit.
 void disk_use_sample(struct disk_use *u, struct disk *d, uint64_t now, struct disk_share busiest[DISK_UNITS]);
 
 #endif

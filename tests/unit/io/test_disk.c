@@ -159,7 +159,7 @@ static void a_share_is_unknown_until_the_limit_is_measured(void **state)
     w.commits = 16;
     w.commit_bytes = 256 << 10;
     s = watch(&w, &use, 15);
-    assert_in_range((uint64_t)s.of[DISK_BYTES].percent, 95, 103);
+    assert_in_range((uint64_t)s.of[DISK_BYTES].percent, 95, 100);
     assert_int_equal(s.of[DISK_REQUESTS].limit, 0);
     w.commits = 1;
     w.commit_bytes = 32 << 10; // in each ms, which is a quarter of the volume's bytes
@@ -186,6 +186,29 @@ static void an_outgrown_limit_is_forgotten_unless_it_is_stated(void **state)
         assert_int_equal(s.limit, stated);
         assert_int_equal(disk_limit(&w.d, DISK_BYTES), stated);
         assert_true(!stated || (s.percent > 320 && s.percent < 330));
+    }
+}
+
+// The load is steady, and the disk queues it for a while. Afterwards it must not seem to be at its limit.
+static void a_slow_spell_leaves_no_limit(void **state)
+{
+    for (int seconds = 2; seconds <= 8; seconds += 6) {
+        struct world w;
+        struct disk_use use = {0};
+        world_init(&w, MS, 1000000000, 100000);
+        w.commit_bytes = 64 << 10;
+        watch(&w, &use, 10);
+        w.commits = 16;
+        w.bytes_per_s = 65000000;
+        assert_int_equal(watch(&w, &use, seconds).of[DISK_BYTES].limit != 0, seconds > 2);
+        assert_true(disk_at_limit(&w.d, w.now, DISK_BYTES));
+        w.commits = 1;
+        w.bytes_per_s = 1000000000;
+        struct disk_share s = watch(&w, &use, 4).of[DISK_BYTES];
+        assert_true(seconds > 2 ? s.percent > 95 && s.percent <= 100 : !s.limit);
+        assert_int_equal(disk_limit(&w.d, DISK_BYTES), s.limit);
+        assert_int_equal(watch(&w, &use, 10).of[DISK_BYTES].limit, 0);
+        assert_int_equal(disk_limit(&w.d, DISK_BYTES), 0);
     }
 }
 
@@ -506,6 +529,7 @@ int main(void)
         cmocka_unit_test(the_limit_that_is_reached_is_named),
         cmocka_unit_test(a_share_is_unknown_until_the_limit_is_measured),
         cmocka_unit_test(an_outgrown_limit_is_forgotten_unless_it_is_stated),
+        cmocka_unit_test(a_slow_spell_leaves_no_limit),
         cmocka_unit_test(the_highest_known_share_counts),
         cmocka_unit_test(commits_overlap_only_where_it_pays),
         cmocka_unit_test(write_back_does_not_end_the_overlap),
