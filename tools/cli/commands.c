@@ -164,7 +164,7 @@ static const struct cli_option READY[] = {
      CLI_WORD},
     END};
 static const struct cli_option TOP[] = {
-    {"by", 0, "WHAT", "Group by client, user, topic or client,topic", CLI_WORD},
+    {"by", 0, "WHAT", "Group by client, user, topic or client,topic; or broker, for its headroom", CLI_WORD},
     {"sort", 0, "FIGURE", "Sort by bytes, in, out or requests (default: bytes with --by, otherwise records)",
      CLI_WORD},
     {"interval", 'i', "TIME", "Refresh interval (default: 2s)", CLI_WORD},
@@ -663,10 +663,12 @@ const struct cli_command cli_commands[] = {
      "In a rolling restart, run this before you stop the next broker:\n\n"
      "sluice ready -b HOST:PORT --in-sync --wait 1h",
      READY, status_ready, 0, 0, CLI_WORD, DESTROYS_NOTHING},
-    {"top", "[TOPIC...]", "show records, bytes and requests per second by topic, client or user",
+    {"top", "[TOPIC...]", "show the traffic by topic, client or user, and how busy the brokers are",
      "Bytes and requests are means of the last 5 to 10 seconds over all brokers, without replication, and "
      "need Describe on the cluster. With TOPIC, only the records of those topics count. With --by, the exit "
-     "status is 1 if a broker did not report.",
+     "status is 1 if a broker did not report. RECORDS/BATCH is the mean size of the produced batches. "
+     "A terminal also shows each broker's busiest thread, and its disk's share of a stated or measured "
+     "limit; scripts get those with --by broker.",
      TOP, top_show, 0, -1, CLI_TOPIC, DESTROYS_NOTHING},
     {"slow", "", "list the slowest requests of the last two minutes",
      "Each is shown with its partition, its longest stage, the follower that it waited for longest, and as "

@@ -58,6 +58,7 @@ void serve_traffic(struct exchange *x)
         put_real(&x->out, "bytesIn", r->bytes_in);
         put_real(&x->out, "bytesOut", r->bytes_out);
         put_real(&x->out, "requests", r->requests);
+        put_real(&x->out, "recordsPerBatch", traffic_records_per_batch(r));
         sbuf_putc(&x->out, '}');
     }
     sbuf_putc(&x->out, ']');

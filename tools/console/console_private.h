@@ -222,6 +222,7 @@ void serve_broker(struct exchange *x);
 struct broker_activity;
 void x_unreported(struct exchange *x, const struct broker_activity *b); // refuses with b->error
 void serve_traffic(struct exchange *x);
+void serve_headroom(struct exchange *x);
 void serve_slow(struct exchange *x);
 struct slow_row;
 void put_slow(struct sbuf *out, const struct slow_row *row);

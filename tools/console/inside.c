@@ -1,5 +1,5 @@
-// A broker's metrics over time, and its slowest requests, for principals that may describe the cluster. The broker that the console
-// runs in is sampled from memory, all the time. Another is sampled whenever a page asks for it.
+// A broker's metrics over time, its slowest requests and its headroom, for principals that may describe the cluster. The broker that the
+// console runs in is sampled from memory, all the time. Another is sampled whenever a page asks for it.
 #include "tools/console/console_private.h"
 
 #include <math.h>
@@ -207,7 +207,7 @@ static void put_metric(struct sbuf *out, enum metric_id id, const struct metrics
     json_put_text(out, "name", info->name);
     json_put_text(out, "labels", info->labels);
     json_put_text(out, "about", info->prose);
-    put_count(out, "value", (int64_t)metrics_value(all, id));
+    put_count(out, "value", metrics_reading(all, id));
     if (info->kind == METRIC_HISTOGRAM) {
         put_real(out, "mean", typical(lately, id, MEAN));
         put_real(out, "p50", typical(lately, id, P50));
@@ -274,5 +274,31 @@ void serve_broker(struct exchange *x)
     json_open(&x->out, "slow", '[');
     for (int32_t i = 0; i < b.response.slow_requests_n; i++)
         put_slow(&x->out, &(struct slow_row){b.id, &b.response.slow_requests[i]});
+    sbuf_putc(&x->out, ']');
+}
+
+// A broker that does not report has its reason in place of figures, so the page is never refused for it.
+void serve_headroom(struct exchange *x)
+{
+    const struct kp_describe_activity_request req = {.traffic_by = TRAFFIC_NONE};
+    struct activity all;
+    if (activity_of_cluster(x->view->client, &req, &x->arena, &all)) {
+        x_lost(x);
+        return;
+    }
+    json_open(&x->out, "brokers", '[');
+    for (const struct broker_activity *b = all.brokers; b < all.brokers + all.n; b++) {
+        const struct headroom h = activity_headroom(b);
+        json_open(&x->out, NULL, '{');
+        put_count(&x->out, "node", b->id);
+        put_text(&x->out, "error", kp_str_of(b->error));
+        put_count(&x->out, "thread", h.thread_percent);
+        put_text(&x->out, "role", kp_str_of(h.thread_role));
+        put_count(&x->out, "disk", h.disk_percent);
+        put_text(&x->out, "limit", kp_str_of(h.disk_limit));
+        put_count(&x->out, "perSecond", h.disk_per_second);
+        put_text(&x->out, "source", kp_str_of(h.disk_source));
+        sbuf_putc(&x->out, '}');
+    }
     sbuf_putc(&x->out, ']');
 }

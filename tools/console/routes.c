@@ -27,6 +27,7 @@ static const struct route ROUTES[] = {
     {"/api/broker", CONSOLE_READ, serve_broker, DESTROYS_NOTHING},
     {"/api/clients", CONSOLE_READ, serve_clients, DESTROYS_NOTHING},
     {"/api/traffic", CONSOLE_READ, serve_traffic, DESTROYS_NOTHING},
+    {"/api/headroom", CONSOLE_READ, serve_headroom, DESTROYS_NOTHING},
     {"/api/slow", CONSOLE_READ, serve_slow, DESTROYS_NOTHING},
     {"/api/call", CONSOLE_READ, serve_call, DESTROYS_IF_CONFIRMED},
     {"/api/produce", CONSOLE_WRITE, serve_produce, DESTROYS_AS_NAMED},

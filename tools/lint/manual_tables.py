@@ -46,6 +46,7 @@ COMMANDS = {
     "cluster": "health cluster_nodes",
     "may-stop": "health print_risks",
     "doctor": "doctor doctor",
+    "top --by broker": "top print_headroom_rows",
     "slow": "slow slow_show",
     "clock show": "clock survey",
     "config get": "config show",

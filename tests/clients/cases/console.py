@@ -13,7 +13,7 @@ from lib.results import check, same
 from lib.wait import free_port, wait_until
 
 READING = ["cluster", "topics", "topic", "groups", "group", "offsets", "records", "broker", "clients", "call", "mirrors"]
-READING += ["subjects", "subject", "schema", "schema-check", "traffic", "slow", "export"]
+READING += ["subjects", "subject", "schema", "schema-check", "traffic", "slow", "export", "headroom"]
 CHANGING = ["CreateTopics", "CreatePartitions", "DeleteTopics", "DeleteRecords", "IncrementalAlterConfigs", "OffsetCommit", "DeleteGroups"]
 CHANGING += ["DeleteAcls", "AlterClientQuotas"]
 ALL = [{"partition": 0, "at": 0, "until": 1}]

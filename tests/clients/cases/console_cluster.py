@@ -74,6 +74,7 @@ def story(ctx):
         reassignment(c, t)
         three.kill()
         t.look("cluster-brokers", "1 partition without a leader", "Node 3 is fenced", "3\tfenced", "active controller")
+        browser.sees("3\tunknown\t–\tunknown\tunknown", "Broker 3: It is down.")
         t.open("topic", name="copied", tab="Partitions")
         t.look("cluster-partitions", "3 out of sync")
         t.open("topic", name="spread")

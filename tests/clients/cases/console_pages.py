@@ -2,6 +2,7 @@
 screenshots stay in BUILD/screenshots."""
 
 import json
+import re
 import subprocess
 import time
 import urllib.parse
@@ -11,7 +12,7 @@ from cases.console import token_of
 from lib import batch, mirror, spec, wire
 from lib.browser import Browser
 from lib.by_hand import Transactions
-from lib.console import Console, keep_up
+from lib.console import Console, keep_up, served
 from lib.registry import Registry, framed, have_decoder
 from lib.results import check, same
 
@@ -75,6 +76,24 @@ class Tour:
         self.b.click(verb)
         self.b.wait(lambda: self.b.run("!document.querySelector('dialog')"), f"the end of the dialog after {verb}")
 
+    def headroom(self):
+        """Before anything is written, no limit can have been measured. An unknown share has no bar."""
+        own, bars = self.console, "document.querySelectorAll('.share .bar').length"
+        self.open("brokers")
+        self.look("headroom-unknown", "\tunknown\tunknown", "Broker 1: A disk’s limit is unknown")
+        same(1, self.b.run(bars), "bars")
+        stated = self.ctx.broker({"sluice.disk.bytes.per.second": 125_000_000}, name="stated")
+        try:
+            with served(self.cli.program, stated.bootstrap) as self.console:
+                self.open("brokers")
+                self.b.wait(lambda: re.search(r"\d %\s+125 MB/s, stated", self.b.text()), "the share of a stated limit")
+                self.look("headroom-stated")
+                same((2, False), (self.b.run(bars), "unknown" in self.b.text()), "bars, and whether something is unknown")
+                self.b.goto("about:blank")
+        finally:
+            self.console = own
+            stated.stop()
+
     def empty(self):
         self.open("overview")
         self.look("empty", "Healthy.", "Start here", "Read only")
@@ -88,7 +107,7 @@ class Tour:
             ("brokers", self.broker.bootstrap, "active controller", "No partition is being reassigned."),
             ("latency", "durable", "Produce\t"),
             ("storage", str(self.broker.data), "Checkpoints", "Scrubber"),
-            ("clients", MARKUP, "lost-client\nmetadata only"),
+            ("clients", MARKUP, "lost-client\nmetadata only", "Records/batch"),
             ("mirrors", "No mirrors"),
             ("access", "Quotas"),
             ("enter", "sluice console link"),
@@ -538,6 +557,6 @@ def run(ctx):
         t = Tour(ctx, browser, console, broker, registry)
         reading = (t.records, t.search, t.typed_early, t.share, t.export, *[t.decoded] * decodes, t.internal, t.tail, t.clients, t.editable)
         changing = (t.changes, t.quotas, t.plain_text, *[t.schemas] * decodes, t.groups, t.mirrors)
-        for step in (t.empty, t.pages, t.charts, *[t.narrow] * ctx.long, t.labels, t.hostile, *reading, *changing):
+        for step in (t.headroom, t.empty, t.pages, t.charts, *[t.narrow] * ctx.long, t.labels, t.hostile, *reading, *changing):
             ctx.results.run(f"console_pages/{step.__name__}", step, ctx.logs)
         broker.stop()

@@ -48,6 +48,7 @@ def users(c, broker):
     c.ask("broker", bob, 403)
     c.ask("clients", bob, 403)
     c.ask("traffic", bob, 403)
+    same([(None, None)], [(b["thread"], b["disk"]) for b in c.ask("headroom", bob)["brokers"]], "the headroom that bob sees")
     c.ask("broker", alice)
     check(logins.SECRET not in broker.log_path.read_text(), "a password is in the log")
 

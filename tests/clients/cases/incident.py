@@ -78,7 +78,7 @@ def exact_counts(cli, broker):
 
     def counted():
         rows = cli.rows("api", "DescribeActivity", '{"trafficBy":3}')[0]["traffic"]
-        wanted = {"user": "ANONYMOUS", "clientId": names[-1], "topic": names[-1], "requests": 4}
+        wanted = {"user": "ANONYMOUS", "clientId": names[-1], "topic": names[-1], "requests": 4, "batches": 3, "records": 3}
         return wanted | {"bytesIn": 3 * len(records), "bytesOut": 2 * len(records)} in rows
 
     after(send, counted)
@@ -120,6 +120,8 @@ def rights(ctx, cli, broker):
     for command in (["top", "--by", "client"], ["slow"]):
         out, error = cli.run(*command, *bob, status=1)
         check(not out and "on the cluster" in error, f"{command} without rights: {out} {error}")
+    out, error = cli.run("top", "--by", "broker", "--json", *bob, status=1)
+    check(set(json.loads(out).values()) == {1, None} and "on the cluster" in error, f"headroom without rights: {out} {error}")
     same([("open", None)], [(r["topic"], r["bytes_in_per_second"]) for r in cli.rows("top", "-i100ms", *bob)], "top without rights")
     rows = after(lambda: write(broker, "writer", "private", 900_000),
                  lambda: [r for r in cli.rows("top", "--by", "client,topic", *carol) if r["client"] == "writer"])  # fmt: skip

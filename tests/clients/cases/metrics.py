@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import ctypes
+import math
 import os
 import pathlib
 import re
@@ -158,6 +159,24 @@ def dashboard(ctx, broker, address, program):
         wait_until(lambda: {r["health"] for r in server.rules().values()} == {"ok"}, 60, "every alert to be evaluated without an error")
 
 
+def headroom_panels(ctx, program):
+    """A broker whose limit is unknown is in the panel, but not as 0."""
+    addresses = [f"127.0.0.1:{free_port()}" for _ in range(2)]
+    limits = ({}, {"sluice.disk.bytes.per.second": 10**12})
+    brokers = [ctx.broker({"sluice.metrics.listener": addresses[i], **limits[i]}, f"headroom-{i}") for i in range(2)]
+    thread, disk = (next(q for q in prometheus.panel_queries() if name in q) for name in ("busiest_reactor", "limit_used_percent"))
+    with prometheus.scraping(program, ctx.tmp / "prometheus-headroom", *addresses) as server:
+
+        def shown(query):
+            return [v for a in addresses for v in server.values(f'({query}) and on (instance) up{{instance="{a}"}}')]
+
+        wait_until(lambda: shown(disk)[1:] == [0], 60, "the share of the stated limit")
+        check(math.isnan(shown(disk)[0]) and len(server.values(disk)) == 2, f"the disks: {server.ask('query', query=disk)}")
+        same([True, True], [0 <= v <= 100 for v in shown(thread)], "whether the threads have a share")
+    for broker in brokers:
+        broker.stop()
+
+
 def lag_beyond_the_bound(ctx):
     """Without a line for each partition, KafkaConsumerGroupBehind still has its metric."""
     address = f"127.0.0.1:{free_port()}"
@@ -208,6 +227,7 @@ def run(ctx):
         if ctx.long:
             ctx.results.run("metrics/alerts", lambda: alert_cases(promtool, ctx.tmp))
         ctx.results.run("metrics/dashboard", lambda: dashboard(ctx, broker, address, program), ctx.logs)
+        ctx.results.run("metrics/headroom-panels", lambda: headroom_panels(ctx, program), ctx.logs)
     else:
         ctx.results.skip("metrics in Prometheus", "Debian's package prometheus cannot be downloaded")
     broker.stop()

@@ -55,6 +55,7 @@ def healthy(c, t):
         ("clock show", "needs Sluice"),
         ("slow", "do not report"),
         ("top --by client --rounds 1", "do not report"),
+        ("top --by broker --rounds 1", r"2 +unknown +- +unknown +unknown"),
         ("topic alter gone retention.ms=1 --yes", "gone"),
         ("topic delete gone --yes", "deleted"),
     ):

@@ -7,9 +7,9 @@ import threading
 
 from cases.console_pages import CUT_OFF, LAST_TABLE, Tour
 from cases.incident import Patient, unpack
-from lib import batch, wire
+from lib import batch, release, wire
 from lib.browser import Browser
-from lib.cluster import BOTH, LIMIT, Cluster
+from lib.cluster import BOTH, BROKER, LIMIT, Cluster
 from lib.console import Console, fetch, keep_up, served
 from lib.results import check, same
 from lib.wait import free_port
@@ -160,5 +160,26 @@ def pages(ctx):
     c.stop()
 
 
+def older_broker(ctx):
+    """Its headroom and the size of its batches are unknown, and not 0."""
+    c = Cluster(ctx, {"sluice.disk.bytes.per.second": 10**9, "sluice.cluster.enable": "true", "min.insync.replicas": 1})
+    new, old = c.add(BOTH), c.add(BROKER)
+    old.binary = release.build_of(release.LAST, ctx.deps) / "sluiced"
+    c.start()
+    cli = Patient(ctx, new.bootstrap)
+    c.until(lambda: cli.rows("top", "--by", "broker")[0]["disk_limit_per_second"] == 10**9, "the limit of the new broker")
+    same({old.id, None}, set(cli.rows("top", "--by", "broker")[1].values()), "the row of the old broker")
+    for topic, node in (("new", new), ("old", old)):
+        c.create(topic, 1, [node])
+
+    def sizes():
+        for topic in ("new", "old"):
+            c.write(topic, b"one")
+        return {r["topic"]: r["records_per_batch"] for r in cli.rows("top", "new", "old", "--by", "topic")}
+
+    c.until(lambda: sizes() == {"new": 1, "old": None}, "the records in a batch")
+    c.stop()
+
+
 CASES = [runbooks]
-LONG = [paused_broker, pages]
+LONG = [paused_broker, pages, older_broker]

@@ -1,5 +1,7 @@
-// `sluice top` shows the cluster's traffic. Bytes and requests are as the brokers count them. Records per second come from the
-// end offsets, so they need neither a Sluice broker nor a right on the cluster.
+// `sluice top` shows the cluster's traffic, and how busy its brokers are. Bytes and requests are as the brokers count them. Records per
+// second come from the end offsets, so they need neither a Sluice broker nor a right on the cluster.
+#include <inttypes.h>
+
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/base/time_units.h"
@@ -10,6 +12,7 @@
 
 enum { TABLE_ROWS = 30, OVERVIEW_TOPICS = 20, OVERVIEW_CLIENTS = 8, TRAFFIC_TIMEOUT_MS = 3000 };
 #define CLEAR_SCREEN "\x1b[H\x1b[J"
+#define UNKNOWN      "unknown"
 
 struct top {
     struct cli *c;
@@ -40,12 +43,13 @@ static void warn_of_missing(const struct activity *a)
                      a->brokers[i].error);
 }
 
-static void begin_with_rates(struct out *o, const char *first)
+static void begin_with_rates(struct out *o, const char *first, const char *last)
 {
     char columns[160];
-    snprintf(columns, sizeof(columns), "%s %s", first,
+    snprintf(columns, sizeof(columns), "%s %s %s", first,
              o->form == OUT_TABLE ? "#in/s #out/s #requests/s"
-                                  : "#bytes_in_per_second #bytes_out_per_second #requests_per_second");
+                                  : "#bytes_in_per_second #bytes_out_per_second #requests_per_second",
+             last);
     out_begin(o, columns);
 }
 
@@ -65,6 +69,16 @@ static void print_rates(struct out *o, const struct traffic_rate *r)
         out_text(o, NULL);
 }
 
+// On a terminal, a dash means that the row has produced nothing.
+static void print_batch_size(struct out *o, const struct traffic_rate *r)
+{
+    double records = traffic_records_per_batch(r);
+    if (records >= 0)
+        out_double(o, (double)rounded(10 * records) / 10);
+    else
+        out_text(o, r->batches_unknown && o->form == OUT_TABLE ? UNKNOWN : NULL);
+}
+
 static void print_name(struct out *o, struct kp_str name)
 {
     if (name.n < 0 && o->form == OUT_TABLE)
@@ -77,7 +91,7 @@ static void print_traffic(struct out *o, enum traffic_by by, const struct traffi
 {
     static const char *const columns[TRAFFIC_GROUPINGS] = {"user", "client user", "topic",
                                                            "client user topic"};
-    begin_with_rates(o, columns[by]);
+    begin_with_rates(o, columns[by], o->form == OUT_TABLE ? "#records/batch" : "#records_per_batch");
     for (uint32_t i = 0; i < report->n && (i < table_rows || o->form != OUT_TABLE); i++) {
         if (traffic_has_client(by))
             print_name(o, report->rows[i].client);
@@ -86,8 +100,19 @@ static void print_traffic(struct out *o, enum traffic_by by, const struct traffi
         if (traffic_has_topic(by))
             print_name(o, report->rows[i].topic);
         print_rates(o, &report->rows[i]);
+        print_batch_size(o, &report->rows[i]);
     }
     out_end(o);
+}
+
+// False: the round that got `from` was the last one.
+static bool wait_for_next_round(struct top *t, const struct activity *from)
+{
+    if (!--t->rounds || !from->reported || out_error())
+        return false;
+    arena_reset(&t->c->arena);
+    fiber_sleep((uint64_t)t->interval_ms * MS);
+    return true;
 }
 
 static int show_grouped(struct top *t)
@@ -101,10 +126,81 @@ static int show_grouped(struct top *t)
         out_say(&c->out, CLEAR_SCREEN "%s", report.n || !report.from.reported ? "" : "no traffic\n");
         print_traffic(&c->out, t->query.by, &report, TABLE_ROWS);
         warn_of_missing(&report.from);
-        if (!--t->rounds || !report.from.reported || out_error())
+        if (!wait_for_next_round(t, &report.from))
             return report.from.reported == report.from.n ? CLI_OK : CLI_FAILED;
-        arena_reset(&c->arena);
-        fiber_sleep((uint64_t)t->interval_ms * MS);
+    }
+    return CLI_FAILED;
+}
+
+// ---- brokers --------------------------------------------------------------------------------------------------------------
+static void print_headroom_rows(struct out *o, const struct activity *a)
+{
+    out_begin(o, "#broker #thread_percent thread_role #disk_percent disk_limit #disk_limit_per_second "
+                 "disk_limit_source");
+    for (const struct broker_activity *b = a->brokers; b < a->brokers + a->n; b++) {
+        const struct headroom h = activity_headroom(b);
+        out_int(o, b->id);
+        out_known(o, h.thread_percent, out_int);
+        out_text(o, h.thread_role);
+        out_known(o, h.disk_percent, out_int);
+        out_text(o, h.disk_limit);
+        out_known(o, h.disk_per_second, out_int);
+        out_text(o, h.disk_source);
+    }
+    out_end(o);
+}
+
+static void print_percent(struct out *o, int32_t percent)
+{
+    char text[16];
+    snprintf(text, sizeof(text), "%d %%", percent);
+    out_text(o, percent < 0 ? UNKNOWN : text);
+}
+
+static void print_disk_limit(struct out *o, const struct headroom *h)
+{
+    char text[64], size[OUT_SIZE_MAX];
+    if (!h->disk_limit)
+        snprintf(text, sizeof(text), UNKNOWN);
+    else if (!strcmp(h->disk_limit, "iops"))
+        snprintf(text, sizeof(text), "%" PRId64 " IOPS, %s", h->disk_per_second, h->disk_source);
+    else
+        snprintf(text, sizeof(text), "%s/s, %s", out_size_text(h->disk_per_second, size), h->disk_source);
+    out_text(o, text);
+}
+
+static void print_headroom_table(struct out *o, const struct activity *a)
+{
+    bool lacks_limit = false;
+    out_begin(o, "#broker #busiest_thread role #disk_load disk_limit");
+    for (const struct broker_activity *b = a->brokers; b < a->brokers + a->n; b++) {
+        const struct headroom h = activity_headroom(b);
+        out_int(o, b->id);
+        print_percent(o, h.thread_percent);
+        out_text(o, h.thread_role);
+        print_percent(o, h.disk_percent);
+        print_disk_limit(o, &h);
+        lacks_limit |= h.thread_percent >= 0 && h.disk_percent < 0;
+    }
+    out_end(o);
+    if (lacks_limit)
+        out_say(
+            o, "A disk's limit is unknown until it is reached, or stated in sluice.disk.bytes.per.second.\n");
+}
+
+static int show_brokers(struct top *t)
+{
+    struct cli *c = t->c;
+    struct traffic_report report;
+    while (load_traffic(t, (enum traffic_by)TRAFFIC_NONE, &report)) {
+        const struct activity *a = &report.from;
+        out_say(&c->out, CLEAR_SCREEN);
+        (c->out.form == OUT_TABLE ? print_headroom_table : print_headroom_rows)(&c->out, a);
+        for (const struct broker_activity *b = a->brokers; b < a->brokers + a->n; b++)
+            if (b->error)
+                cli_warn("the headroom of broker %d is unknown: %s", b->id, b->error);
+        if (!wait_for_next_round(t, a))
+            return a->reported == a->n ? CLI_OK : CLI_FAILED;
     }
     return CLI_FAILED;
 }
@@ -192,7 +288,7 @@ static void print_topics(struct cli *c, struct sample *now, const struct sample 
     sl_sort(sorted, now->n, sizeof(*sorted), by_rank);
     out_say(&c->out, CLEAR_SCREEN "%s%.0f records/s into %u topic%s\n\n", complete ? "" : "at least ", sum,
             now->n, now->n == 1 ? "" : "s");
-    begin_with_rates(&c->out, "topic #records_per_second #end");
+    begin_with_rates(&c->out, "topic #records_per_second #end", "");
     for (uint32_t i = 0; i < now->n && (i < OVERVIEW_TOPICS || c->out.form != OUT_TABLE); i++) {
         out_text(&c->out, sorted[i].topic);
         out_known(&c->out, sorted[i].records < 0 ? -1 : rounded(sorted[i].records), out_int);
@@ -212,6 +308,10 @@ static void print_overview(const struct top *t, struct sample *now, const struct
     if (with_clients) {
         out_say(o, "\n");
         print_traffic(o, TRAFFIC_BY_CLIENT, &clients, OVERVIEW_CLIENTS);
+    }
+    if (topics.from.n && o->form == OUT_TABLE) {
+        out_say(o, "\n");
+        print_headroom_table(o, &topics.from);
     }
     if (topics.from.reported || o->form == OUT_TABLE) // otherwise the nulls tell a script
         warn_of_missing(&topics.from);
@@ -236,23 +336,28 @@ static int show_overview(struct top *t)
 }
 
 // ---- options --------------------------------------------------------------------------------------------------------------
-enum { CHOICES = 4 };
+enum { BY_BROKER = TRAFFIC_GROUPINGS };
 
-// The index of the option's value; 0 without the option. -1: reported.
-static int choice(struct cli *c, const char *option, const char *const words[CHOICES])
+// The index of the option's value among `words`, which end with NULL; 0 without the option. -1: reported.
+static int choice(struct cli *c, const char *option, const char *const *words)
 {
     const char *given = cli_option(c, option);
-    for (int i = 0; i < CHOICES; i++)
+    char all[128] = "";
+    for (int i = 0; words[i]; i++) {
         if (!given || !strcmp(given, words[i]))
             return i;
-    cli_wrong(c, "--%s %s: must be %s, %s, %s or %s", option, given, words[0], words[1], words[2], words[3]);
+        size_t n = strlen(all);
+        snprintf(all + n, sizeof(all) - n, "%s%s", !i ? "" : words[i + 1] ? ", " : " or ", words[i]);
+    }
+    cli_wrong(c, "--%s %s: must be %s", option, given, all);
     return -1;
 }
 
 int top_show(struct cli *c)
 {
-    static const char *const groupings[TRAFFIC_GROUPINGS] = {"user", "client", "topic", "client,topic"};
-    static const char *const orders[TRAFFIC_ORDERS] = {"bytes", "in", "out", "requests"};
+    static const char *const groupings[] = {"user", "client", "topic", "client,topic", [BY_BROKER] = "broker",
+                                            NULL};
+    static const char *const orders[TRAFFIC_ORDERS + 1] = {"bytes", "in", "out", "requests"};
     struct top t = {.c = c, .interval_ms = 2000};
     const char *every = cli_option(c, "interval");
     int by = choice(c, "by", groupings), order = choice(c, "sort", orders);
@@ -261,8 +366,12 @@ int top_show(struct cli *c)
         return CLI_WRONG;
     if (every && (!when_duration(every, &t.interval_ms) || t.interval_ms < 100))
         return cli_wrong(c, "--interval %s: must be a duration of at least 100ms", every);
+    if (by == BY_BROKER && (c->args->rest_n || cli_option(c, "sort")))
+        return cli_wrong(c, "--by broker takes neither a topic nor --sort");
     if (!cli_connect(c) || !topic_expand(c, 0))
         return CLI_FAILED;
+    if (by == BY_BROKER)
+        return show_brokers(&t);
     t.query = (struct traffic_query){(enum traffic_by)by, (enum traffic_order)order, c->args->rest,
                                      c->args->rest_n};
     // Each round resets the command's arena, which so far holds the names that patterns matched.

@@ -2,6 +2,7 @@
 import { api } from './api.js';
 import { badge, card, fill, h, link } from './dom.js';
 import { bytes, total } from './format.js';
+import { headroom } from './headroom.js';
 import { health, healthUnknown } from './overview.js';
 import { reassignments } from './reassignments.js';
 import { BROKER, settings } from './settings.js';
@@ -33,17 +34,21 @@ export function brokersPage() {
         words('Node', n => `${n.id}`), words('Role', n => n.role ?? ''), STATE,
         figure('Committed offset', n => n.end), figure('Lag', n => n.lag),
     ], { empty: 'Not reported by the cluster.' });
-    const state = h('div', 'stack'), id = h('span', 'dim'), moves = reassignments();
+    const state = h('div', 'stack'), id = h('span', 'dim'), moves = reassignments(), room = headroom();
     return {
         title: 'Brokers',
         actions: id,
-        body: [state, card('', brokers.node), moves.node, card('Metadata quorum', voters.node)],
+        body: [state, card('', brokers.node), room.node, moves.node, card('Metadata quorum', voters.node)],
         async refresh() {
-            const c = await api('cluster').catch(healthUnknown(state));
+            const c = await api('cluster').catch(error => {
+                room.forget();
+                return healthUnknown(state)(error);
+            });
             fill(id, 'Cluster ', h('code', '', c.id));
             fill(state, health(c));
             brokers.set(c.health.nodes.filter(n => n.broker).map(n => ({ ...n, dirs: c.brokers.find(b => b.id === n.id)?.dirs })));
             voters.set(c.health.nodes.filter(n => n.role));
+            room.refresh(c);
             moves.refresh(c);
         },
     };

@@ -16,6 +16,8 @@ const [CLIENT, USER, TOPIC] = [
  * @type {Column<Traffic>[]} */
 const RATES = [figure('Bytes in', t => t.bytesIn, byteRate), figure('Bytes out', t => t.bytesOut, byteRate),
     figure('Requests/s', t => t.requests, short)];
+/** @type {Column<Traffic>} */
+const BATCH = figure('Records/batch', t => t.recordsPerBatch, short);
 /** `by`: enum traffic_by. */
 const GROUPINGS = [
     { label: 'By client', by: 1, names: [CLIENT, USER] }, { label: 'By user', by: 0, names: [USER] },
@@ -26,7 +28,7 @@ const GROUPINGS = [
 export function traffic(topic) {
     const groupings = GROUPINGS.filter(g => !topic || !g.names.includes(TOPIC)), choice = select('Group by', groupings.map(g => g.label));
     const state = h('div', 'stack'), content = h('div'), note = h('p', 'dim');
-    const tables = groupings.map(g => new Table([...g.names, ...RATES],
+    const tables = groupings.map(g => new Table([...g.names, ...RATES, BATCH],
         { size: 10, empty: 'No traffic.', find: t => [t.client, t.user, t.topic].join(' ') }));
     const show = () => content.replaceChildren(tables[choice.selectedIndex].node);
     choice.onchange = () => {

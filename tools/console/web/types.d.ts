@@ -62,7 +62,7 @@ interface Message {
 }
 interface Query { topic: string; search: string; filter: string; committed: number; }
 interface Stretch { partition: number; at: number; until: number; }
-interface Metric { name: string; labels: string; about: string; value: number; mean: Count; p50: Count; p99: Count; }
+interface Metric { name: string; labels: string; about: string; value: Count; mean: Count; p50: Count; p99: Count; }
 interface Slow {
     fetch: boolean; client: string; topic: string | null; partition: Count; follower: Count; time: number; took: number; bytes: number;
     node: number; request: string; correlation: Count; peer: Count; stages: { name: string; took: number }[];
@@ -73,7 +73,15 @@ interface Connection {
     node: number; id: string; software: string; user: string | null; address: string; listener: string; produces: number; fetches: number;
     lookups: number; others: number; quiet: number; open: boolean; throttled: boolean; internal: boolean; refused: boolean;
 }
-interface Traffic { client: string | null; user: string | null; topic: string | null; bytesIn: number; bytesOut: number; requests: number; }
+interface Traffic {
+    client: string | null; user: string | null; topic: string | null; bytesIn: number; bytesOut: number; requests: number;
+    recordsPerBatch: Count;
+}
+/** `thread` and `disk` are in percent. `error`: why the broker did not report. */
+interface Headroom {
+    node: number; error: string | null; thread: Count; role: 'storage' | 'network' | 'both' | null; disk: Count;
+    limit: 'throughput' | 'iops' | null; perSecond: Count; source: 'stated' | 'measured' | null;
+}
 /** A broker that did not report. */
 interface Missing { node: number; error: string; }
 interface Quota { entity: { entityType: string; entityName: string | null }[]; values: { key: string; value: number }[]; }
@@ -111,6 +119,7 @@ interface Answers {
     user: {};
     call: { refused?: string; why?: string; answer: any };
     broker: { node: number; reactors: Count; past: Past; metrics: Metric[]; apis: ApiLatency[]; slow: Slow[] };
+    headroom: { brokers: Headroom[] };
     slow: { slow: Slow[]; missing: Missing[] };
     clients: { node: Count; connections: Connection[]; unlisted: number; missing: Missing[] };
     traffic: { rows: Traffic[]; unlisted: number; missing: Missing[] };
