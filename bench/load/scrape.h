@@ -26,7 +26,7 @@ struct scrape {
 void scrape_parse(const char *text, struct scrape *out);
 
 // Appends the page /metrics of "host:port", ":port" or "https://host:port", blocking for ten seconds at most. `query` begins with
-// its question mark. A URL that has a query of its own is used as it is. `cancel` is as in struct http_request. 0, or -errno with `err`.
+// its "?". A URL that has a query of its own is used as it is. `cancel` is as in struct http_request. 0, or -errno with `err`.
 int scrape_fetch(const char *address, const char *query, const _Atomic bool *cancel, struct sbuf *page,
                  char *err, size_t cap);
 

@@ -32,7 +32,7 @@ struct cost {
     bool has[COST_FIGURES];
     double figures[COST_FIGURES]; // valid where `has` is set
     double
-        exporter_cores; // The JMX exporter 1.x took up to so many of the cores to answer this program; 0: few or none.
+        exporter_cores; // The JMX exporter 1.x took up to so many of the cores to serve this program; 0: few or none.
     char thread[96]; // with COST_THREAD_SHARE: the thread and its broker
     char why[320];   // with COST_UNKNOWN: the reason, without a full stop
 };

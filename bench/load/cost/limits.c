@@ -65,7 +65,7 @@ void limits_cost(const struct limits *from, const struct limits *to, double seco
     snprintf(out->thread, sizeof(out->thread), "%s on broker %d",
              strcmp(role, "both") ? role : "network and storage", busiest->id);
     cost_set(out, COST_THREAD_SHARE, fmin(thread, 1));
-    // One disk at its limit is the answer, whatever the limits of the others are.
+    // One disk at its limit is what ran out, whatever the limits of the others are.
     if (all_disks || disk >= COST_RAN_OUT)
         cost_set(out, COST_DISK_SHARE, disk);
 }

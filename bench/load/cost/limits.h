@@ -5,7 +5,7 @@
 #include "bench/load/cost/cost.h"
 #include "engine/client/activity.h"
 
-// All brokers at one moment. Zeros are a cluster that did not answer.
+// All brokers at one moment. Zeros are a cluster that did not respond.
 struct limits {
     struct limits_broker {
         int32_t id;

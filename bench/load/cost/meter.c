@@ -101,7 +101,7 @@ static void serve_marks(struct source *s, struct client *client)
         struct reading *r = &s->readings[mark];
         if (m->cancel ||
             (mark && s->served + 2 < m->marks_n)) // A silent broker must not hold up the end for each mark.
-            snprintf(r->error, sizeof(r->error), "it answered too slowly");
+            snprintf(r->error, sizeof(r->error), "it responded too slowly");
         else if (s->kind == SOURCE_PID)
             *r = reading_of_pid((int)strtol(s->item, NULL, 10));
         else if (s->kind == SOURCE_ADDRESS)

@@ -85,8 +85,8 @@ def one_broker_twice_is_unknown(ctx, broker, address):
 
 
 def a_silent_exporter_holds_up_no_record(ctx, broker):
-    """The reading at the start of the measured time is answered only when all records are stored. If it held up the generator, it would
-    time out in every try."""
+    """The reading at the start of the measured time gets its response only when all records are stored. If it held up
+    the generator, it would time out in every try."""
     asked = []
 
     class Exporter(http.server.BaseHTTPRequestHandler):

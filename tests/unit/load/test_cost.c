@@ -44,7 +44,7 @@ static void pages_of_the_jmx_exporter(void **state)
                 new.started_s == 1799499833.021);
 }
 
-// Both take two seconds to answer. Only the newer one is known to have taken its figures before that.
+// Both take two seconds to respond. Only the newer one is known to have taken its figures before that.
 static void a_slow_jmx_exporter(void **state)
 {
     for (int is_new = 0; is_new < 2; is_new++) {
