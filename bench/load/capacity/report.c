@@ -24,6 +24,17 @@ static bool is_lower_bound(const struct capacity_side *s)
 }
 
 // ---- the sentence ---------------------------------------------------------------------------------------------------
+static void put_no_rate(const struct capacity_side *s, const char *sustains, const char *has,
+                        struct sbuf *out)
+{
+    if (s->limit == CAPACITY_CLUSTER)
+        sbuf_printf(out, "%s of the rates that were tried", sustains);
+    else
+        sbuf_printf(out, "%s confirmed rate (%s)", has,
+                    s->limit == CAPACITY_GENERATOR ? "the generator was the limit"
+                                                   : "the search ended early");
+}
+
 static void put_side(const struct capacity *k, uint32_t side, struct sbuf *out)
 {
     const struct capacity_side *s = &k->sides[side];
@@ -31,12 +42,8 @@ static void put_side(const struct capacity *k, uint32_t side, struct sbuf *out)
     if (s->rate > 0) {
         sbuf_puts(out, "sustains ");
         put_rate(k, s->rate, is_lower_bound(s), out);
-    } else if (s->limit == CAPACITY_CLUSTER) {
-        sbuf_puts(out, "sustains none of the rates that were tried");
     } else {
-        sbuf_printf(out, "has no confirmed rate (%s)",
-                    s->limit == CAPACITY_GENERATOR ? "the generator was the limit"
-                                                   : "the search ended early");
+        put_no_rate(s, "sustains none", "has no", out);
     }
 }
 
@@ -53,17 +60,24 @@ static void put_winner(const struct capacity *k, struct sbuf *out)
 
 static void put_no_winner(const struct capacity *k, struct sbuf *out)
 {
-    const struct capacity_side *a = &k->sides[0], *b = &k->sides[1];
-    double low = fmin(a->rate, b->rate), high = fmax(a->rate, b->rate);
-    put_side(k, 0, out);
-    sbuf_puts(out, " and ");
-    put_side(k, 1, out);
-    if (low <= 0 || (is_lower_bound(a) && is_lower_bound(b)))
+    const struct capacity_side *a = &k->sides[0], *b = &k->sides[1], *slower = b->rate < a->rate ? b : a;
+    if (a->rate + b->rate <= 0 && a->limit == b->limit) {
+        sbuf_printf(out, "neither %s nor %s ", front_name(k->facts, 0).text, front_name(k->facts, 1).text);
+        put_no_rate(a, "sustains any", "has a", out);
+    } else {
+        put_side(k, 0, out);
+        sbuf_puts(out, " and ");
+        put_side(k, 1, out);
+    }
+    if (slower->rate <= 0 || (is_lower_bound(a) && is_lower_bound(b)))
         sbuf_puts(out, ", so there is no ratio");
+    else if (slower->failed && slower->failed->throttled)
+        sbuf_puts(out, "; a quota held back the slower one, so there is no winner");
     else if (is_lower_bound(a) || is_lower_bound(b))
         sbuf_puts(out, ", which shows no winner");
     else
-        sbuf_printf(out, ": a ratio of %s, which shows no winner", words_ratio(high / low, false).text);
+        sbuf_printf(out, "; the ratio of %s could be noise, so there is no winner",
+                    words_ratio(fmax(a->rate, b->rate) / slower->rate, false).text);
 }
 
 void capacity_sentence(const struct capacity *k, struct sbuf *out)
@@ -155,9 +169,8 @@ static void emit_limit(const struct compare_rows *r, uint32_t side, const struct
     struct sbuf when = {0};
     if (!step)
         return;
-    sbuf_puts(&when, step->offered > 0 ? " at " : " at full speed");
-    if (step->offered > 0)
-        put_rate(r->c->capacity, step->offered, false, &when);
+    sbuf_puts(&when, " at ");
+    put_rate(r->c->capacity, step->offered, false, &when);
     front_limit_row(r, side, sbuf_cstr(&when), &step->cost);
     sbuf_free(&when);
 }
@@ -182,10 +195,10 @@ static void usage_rows(const struct compare_rows *r)
 void capacity_table_rows(const struct compare_rows *r)
 {
     const struct capacity *k = r->c->capacity;
-    front_guarantee_rows(r);
-    emit_row(r, "rate without a bound", unbounded_cell);
     emit_row(r, "sustained rate", sustained_cell);
     emit_row(r, "limited by", limit_cell);
+    emit_row(r, "rate without a bound", unbounded_cell);
+    front_guarantee_rows(r);
     if (k->sides[0].typical || k->sides[1].typical)
         compare_emit(r, COMPARE_SECTION,
                      k->sides_n == 1 ? "At the sustained rate" : "At each side's sustained rate", "", "");
@@ -197,34 +210,37 @@ void capacity_table_rows(const struct compare_rows *r)
 }
 
 // ---- notes ----------------------------------------------------------------------------------------------------------
-static void side_warnings(const struct capacity *k, uint32_t side, struct sbuf *out)
+enum doubt { BY_GENERATOR, BY_DISK, BY_TIME, THROTTLED, UNSTEADY, DOUBTS };
+
+static bool has_doubt(const struct capacity_side *s, enum doubt doubt)
 {
-    static const char *const REMEDIES[] = {
-        [CAPACITY_GENERATOR] = "the generator was the limit. Give it more threads, or a machine of its own",
-        [CAPACITY_DISK] = "the disks had no room for the next step. Free some space, or lower ramp.step.s",
-        [CAPACITY_TIME] = "the search ran out of time. Raise ramp.limit.s",
-        [CAPACITY_STOPPED] = NULL}; // The comparison's own notes say why.
-    const struct capacity_side *s = &k->sides[side];
-    const char *name = front_letter(k->facts, side);
-    bool throttled = false, warmed = false;
-    for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++) {
+    bool throttled = false;
+    for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++)
         throttled |= step->throttled && step->phase != CAPACITY_WARM;
-        warmed |= step->phase == CAPACITY_WARM;
-    }
-    if (REMEDIES[s->limit])
-        sbuf_printf(out, "Warning: %s may sustain more, because %s.\n", name, REMEDIES[s->limit]);
-    if (throttled)
-        sbuf_printf(out, "Warning: a quota throttled %s, so its rate may be the quota's.\n", name);
-    if (warmed && !s->steady && s->limit != CAPACITY_STOPPED)
-        sbuf_printf(out, "Warning: the speed of %s was not yet steady after the warm-up. Raise --warm.\n",
-                    name);
+    const bool has[DOUBTS] = {[BY_GENERATOR] = s->limit == CAPACITY_GENERATOR,
+                              [BY_DISK] = s->limit == CAPACITY_DISK,
+                              [BY_TIME] = s->limit == CAPACITY_TIME,
+                              [THROTTLED] = throttled,
+                              [UNSTEADY] = s->steps_n && !s->steady && s->limit != CAPACITY_STOPPED};
+    return has[doubt];
 }
 
 void capacity_warning_rows(const struct compare_rows *r)
 {
+    static const char *const TEXTS[DOUBTS] = {
+        [BY_GENERATOR] = "the generator was the limit. Give it more threads, or a machine of its own",
+        [BY_DISK] = "the disks had no room for the next step. Free some space, or lower ramp.step.s",
+        [BY_TIME] = "the search ran out of time. Raise ramp.limit.s",
+        [THROTTLED] = "a quota throttled the load, so the rate may be the quota's",
+        [UNSTEADY] = "the speed was not yet steady after the warm-up. Raise --warm"};
+    const struct capacity *k = r->c->capacity;
     struct sbuf text = {0};
-    for (uint32_t side = 0; side < r->c->capacity->sides_n; side++)
-        side_warnings(r->c->capacity, side, &text);
+    for (enum doubt doubt = 0; doubt < DOUBTS; doubt++) {
+        bool a = has_doubt(&k->sides[0], doubt), b = k->sides_n > 1 && has_doubt(&k->sides[1], doubt);
+        if (a || b)
+            sbuf_printf(&text, "Warning: on %s, %s.\n", a && b ? "A and B" : front_letter(r->c, b),
+                        TEXTS[doubt]);
+    }
     compare_emit_lines(r, COMPARE_WARNING, &text);
     sbuf_free(&text);
 }
@@ -306,10 +322,10 @@ void capacity_step_cells(const struct capacity *k, const struct capacity_step *s
 {
     static const struct word PHASES[] = {
         [CAPACITY_WARM] = {"warm-up"}, [CAPACITY_SEARCH] = {"search"}, [CAPACITY_CONFIRM] = {"confirm"}};
-    bool judged = step->phase != CAPACITY_WARM && step->offered > 0;
+    bool judged = step->phase != CAPACITY_WARM;
     struct word *cell = cells;
     *cell++ = PHASES[step->phase];
-    *cell++ = step->offered > 0 ? words_amount(step->offered) : (struct word){"full speed"};
+    *cell++ = words_amount(step->offered);
     *cell++ = words_amount(step->achieved);
     *cell++ = figure_or_dash(step->mb_per_s);
     *cell++ = figure_or_dash(step->p50_ms);

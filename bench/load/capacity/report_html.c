@@ -19,18 +19,18 @@ static void first_page(const struct capacity *k, struct page *p)
     capacity_sentence(k, &sentence);
     page_element(p->out, "<p class=\"result\">", sbuf_cstr(&sentence), "</p>\n");
     sbuf_free(&sentence);
+    sbuf_puts(p->out, "<div class=\"lead\">\n");
     if (plot.points_n) {
-        sbuf_puts(p->out, "<div class=\"lead\">");
         page_figure_begin(p->c, &plot, p->out);
         sbuf_puts(p->out, "A hollow point was not sustained. A dotted line marks a confirmed rate."
-                          "</figcaption></figure></div>\n");
+                          "</figcaption></figure>\n");
     }
+    sbuf_puts(p->out, "<div><h3>The load</h3>\n<dl>\n");
+    capacity_load_rows(&(struct compare_rows){p->c, page_definition, p});
+    sbuf_puts(p->out, "</dl></div></div>\n");
     page_table_begin(p, false);
     capacity_table_rows(&(struct compare_rows){p->c, page_table_row, p});
     page_table_end(p);
-    sbuf_puts(p->out, "<h2>The load</h2>\n<dl>\n");
-    capacity_load_rows(&(struct compare_rows){p->c, page_definition, p});
-    sbuf_puts(p->out, "</dl>\n");
     capacity_warning_rows(&(struct compare_rows){p->c, page_warning, p});
 }
 

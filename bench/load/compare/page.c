@@ -1,5 +1,6 @@
 #include "bench/load/compare/page.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "bench/load/compare/front.h"
@@ -7,8 +8,6 @@
 
 // The first page has room for so many bytes of warnings, and each costs its margins too.
 enum { WARNINGS_ROOM = 800, WARNING_SPACING = 100 };
-// Outages and the command are never left out. From so many bytes of them on, the first page prints smaller.
-enum { CROWDED = 500 };
 
 static const char HEAD[] =
     "<!DOCTYPE html>\n<html lang=\"en\"><head><meta charset=\"utf-8\"/>\n"
@@ -64,18 +63,20 @@ static const char FIRST_PAGE[] =
     ".columns{display:grid;grid-template-columns:1fr 1fr;gap:0 2em}.columns>div{min-width:0}\n"
     ".columns .facts{table-layout:auto}.columns tbody th{white-space:nowrap}\n"
     ".origin{font-size:.85em;margin-top:1em}.rest{margin-top:3em;border-top:2px solid var(--line)}\n"
-    ".lead{max-width:46em;margin:.8em auto}.lead svg{font-size:9.5px}\n"
+    ".lead{display:grid;grid-template-columns:3fr 2fr;gap:2em;margin:1em 0}.lead svg{font-size:10.5px}\n"
     ".part,.typical{font-weight:700}.first td.part{padding-top:.7em}.first .note{color:var(--dim)}\n"
     ".steps td,.steps th{text-align:right;padding:.1em .8em .1em 0}\n"
     ".steps tr>:first-child,.steps tr>:last-child{text-align:left}\n"
+    "h1 small{font-size:.7em;font-weight:400}\n"
     ".drop{stroke:currentColor;stroke-dasharray:1 2}.lead polyline{stroke-width:1.2}\n"
-    "@media screen and (max-width:720px){.columns{display:block}.lead svg{font-size:14px}}\n"
-    "@page{margin:12mm}@media print{body{font:11.5px/1.3 Arial,Helvetica,sans-serif;margin:0;padding:0}\n"
-    ".first.crowded{font-size:9.5px}.crowded .plots,.crowded .lead{width:85%}p{margin:.3em 0}\n"
+    "@media screen and (max-width:720px){.columns,.lead{display:block}.lead svg{font-size:14px}}\n"
+    "@page{margin:12mm}@media print{body{font:11px/1.3 Arial,Helvetica,sans-serif;margin:0;padding:0}\n"
+    ".first{font-size:var(--print)}.first svg{max-height:calc(11*var(--print))}p{margin:.3em 0}\n"
+    ".first .lead svg{max-height:calc(21*var(--print))}\n"
     "*{print-color-adjust:exact;-webkit-print-color-adjust:exact}a{text-decoration:none}\n"
     ".rest{break-before:page;margin:0;border:0}tr{break-inside:avoid}h2{break-after:avoid}\n"
     ".plots{grid-template-columns:repeat(3,1fr);margin:.6em 0}.plots svg{font-size:17px}\n"
-    ".wide{overflow:visible}.lead{max-width:44em}dl{gap:.1em 1em}}\n"
+    ".wide{overflow:visible}dl{gap:.1em 1em}}\n"
     "</style>\n";
 
 static const char TERMS[] =
@@ -229,21 +230,53 @@ void page_figure_begin(const struct comparison *c, struct plot *plot, struct sbu
 }
 
 // ---- sections -------------------------------------------------------------------------------------------------------
-static void heading(const struct comparison *c, bool crowded, struct sbuf *out)
+// A label may go on with the hardware, after a comma.
+static void heading_name(const struct compare_target *t, struct sbuf *out)
 {
-    const char *a = name_of(&c->targets[0]), *b = c->alone ? "" : name_of(&c->targets[1]);
+    const char *name = name_of(t);
+    size_t n = strcspn(name, ",");
+    escape(out, name, n);
+    if (name[n])
+        page_element(out, "<small>", name + n, "</small>");
+}
+
+static void heading(struct page *p)
+{
+    const struct comparison *c = p->c;
+    struct sbuf *out = p->out;
     page_element(out, "<title>", c->title, ": ");
-    page_element(out, "", a, c->alone ? "" : " and ");
-    page_element(out, "", b, "</title></head><body>\n");
-    sbuf_printf(out, "<section class=\"first%s\">\n", crowded ? " crowded" : "");
+    page_element(out, "", name_of(&c->targets[0]), c->alone ? "" : " and ");
+    page_element(out, "", c->alone ? "" : name_of(&c->targets[1]), "</title></head><body>\n");
+    sbuf_puts(out, "<section class=\"first\" style=\"--print:");
+    p->size_at = out->len;
+    sbuf_puts(out, "00.0px\">\n");
     page_element(out, "<p class=\"dim\">", c->title, ", ");
-    page_element(out, "", c->date, "</p>\n");
-    if (c->alone) {
-        page_element(out, "<h1>", a, "</h1>\n");
-    } else {
-        page_element(out, "<h1><span class=\"a\">A: ", a, "</span> ");
-        page_element(out, "<span class=\"b\">B: ", b, "</span></h1>\n");
+    page_element(out, "", c->date, "</p>\n<h1>");
+    for (uint32_t side = 0; side < compare_sides(c); side++) {
+        if (!c->alone)
+            sbuf_printf(out, "%s<span class=\"%c\">%c: ", side ? " " : "", 'a' + side, 'A' + side);
+        heading_name(&c->targets[side], out);
+        sbuf_puts(out, c->alone ? "" : "</span>");
     }
+    sbuf_puts(out, "</h1>\n");
+}
+
+// Without a script, a page cannot measure itself. So its height is estimated from its rows and its text, and a full page gets
+// a smaller font in print. The constants lean to the safe side of what Chromium prints on Letter, which is shorter than A4.
+static void fit_to_sheet(const struct page *p)
+{
+    static const double SHEET_PX = 940, FIXED_EM = 22, ROW_EM = 1.65, BYTES_PER_EM = 85;
+    static const double LARGEST_PX = 11, SMALLEST_PX = 6;
+    double em = FIXED_EM;
+    char size[8];
+    for (const char *at = sbuf_cstr(p->out) + p->size_at; (at = strchr(at, '<'));) {
+        em += strncmp(at, "<tr", 3) == 0 ? ROW_EM : 0;
+        at = strchr(strncmp(at, "<svg", 4) == 0 ? strstr(at, "</svg") : at, '>');
+        em += (double)strcspn(at + 1, "<") / BYTES_PER_EM;
+    }
+    snprintf(size, sizeof(size), "%04.1f", fmax(fmin(SHEET_PX / em, LARGEST_PX), SMALLEST_PX));
+    memcpy(p->out->data + p->size_at, size,
+           4); // NOLINT(bugprone-not-null-terminated-result): it replaces digits within the page
 }
 
 static void origin(const struct comparison *c, struct sbuf *out)
@@ -260,7 +293,7 @@ void page_begin(struct page *p)
     sbuf_puts(p->out, HEAD);
     sbuf_puts(p->out, FIRST_PAGE);
     compare_outages(p->c, &outages);
-    heading(p->c, outages.len + p->c->command.len > CROWDED, p->out);
+    heading(p);
     page_block(p->out, "<p class=\"warning outage\">", sbuf_cstr(&outages), "</p>\n");
     p->room = WARNINGS_ROOM - SL_MIN(outages.len, (size_t)WARNINGS_ROOM - 1);
     sbuf_free(&outages);
@@ -283,6 +316,7 @@ void page_begin_details(struct page *p)
 {
     compare_result_rows(&(struct compare_rows){p->c, page_warning, p});
     origin(p->c, p->out);
+    fit_to_sheet(p);
     sbuf_puts(p->out, "</section>\n<section class=\"rest\">\n<h2>Details</h2>\n");
     compare_result_rows(&(struct compare_rows){p->c, page_paragraph, p});
 }

@@ -11,6 +11,7 @@ struct page {
     const struct comparison *c;
     struct sbuf *out;
     uint32_t columns; // of the open table
+    size_t size_at;   // in `out`, of the first page's font size in print
     size_t room;      // for more warnings on the first page, in bytes of text
 };
 

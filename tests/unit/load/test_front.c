@@ -151,7 +151,7 @@ static void lower_bounds(void **state)
     search.sides[1].limit = CAPACITY_GENERATOR;
     begins(BOUND "Sluice 1.0 sustains at least 2.4 times the rate of Kafka 4.4: at least 2,490 against 1,000 "
                  "records/s.");
-    has(first_sheet(), "Warning: B may sustain more, because the generator was the limit.");
+    has(first_sheet(), "Warning: on B, the generator was the limit.");
     search.winner = 0;
     search.sides[0].limit = CAPACITY_HIGHEST;
     begins(BOUND "Kafka 4.4 sustains at least 1,000 records/s and Sluice 1.0 sustains at least 2,490 "
@@ -170,11 +170,14 @@ static void without_a_rate_there_is_no_ratio(void **state)
     search.sides[0].limit = CAPACITY_GENERATOR;
     has(rendered(compare_text), "Kafka 4.4 has no confirmed rate (the generator was the limit) and");
     set_search(0, 0, 0);
+    has(first_sheet(),
+        "neither Kafka 4.4 nor Sluice 1.0 sustains any of the rates that were tried, so there");
     search.sides[0].limit = search.sides[1].limit = CAPACITY_STOPPED;
     search.sides[0].unconfirmed = 700;
     search.sides[1].steps_n = 0;
     search.sides[1].failed = NULL;
-    has(first_sheet(), "Sluice 1.0 has no confirmed rate (the search ended early), so there is no ratio.");
+    begins(BOUND "neither Kafka 4.4 nor Sluice 1.0 has a confirmed rate (the search ended early), so there "
+                 "is no ratio.");
     has(rendered(compare_text), "sustained rate not confirmed; about 700 unknown\n");
     search.sides[0].steps_n = 0;
     assert_null(strstr(rendered(compare_html), "<svg"));
@@ -184,8 +187,16 @@ static void twins_are_told_apart(void **state)
 {
     set_search(1050, 1000, 0);
     facts.targets[0] = facts.targets[1];
-    begins(BOUND "Sluice 1.0 (A) sustains 1,050 records/s and Sluice 1.0 (B) sustains 1,000 records/s: a "
-                 "ratio of 1.05, which shows no winner.");
+    begins(BOUND "Sluice 1.0 (A) sustains 1,050 records/s and Sluice 1.0 (B) sustains 1,000 records/s; the "
+                 "ratio of 1.05 could be noise, so there is no winner.");
+}
+
+static void a_quota_is_not_called_noise(void **state)
+{
+    set_search(9000, 1000, 0);
+    search.sides[1].steps[1].throttled = true;
+    has(first_sheet(), "1,000 records/s; a quota held back the slower one, so there is no winner.");
+    has(first_sheet(), "Warning: on B, a quota throttled the load");
 }
 
 static void one_cluster_in_each_unit(void **state)
@@ -256,7 +267,6 @@ static void the_plot_has_one_point_for_a_rate(void **state)
     add_step(0, CAPACITY_CONFIRM, 2000, 30);
     add_step(0, CAPACITY_SEARCH, 500, 900); // This stall did not repeat.
     add_step(0, CAPACITY_SEARCH, 500, 5);
-    add_step(0, CAPACITY_SEARCH, 0, 7000);
     struct plot p = capacity_plot(&search);
     const struct plot_point want[] = {
         {.x = 500, .y = 5}, {.x = 2000, .y = 20, .result = true}, {.x = 4000, .y = 400, .hollow = true}};
@@ -375,6 +385,7 @@ int main(void)
         cmocka_unit_test(lower_bounds),
         cmocka_unit_test(without_a_rate_there_is_no_ratio),
         cmocka_unit_test(twins_are_told_apart),
+        cmocka_unit_test(a_quota_is_not_called_noise),
         cmocka_unit_test(one_cluster_in_each_unit),
         cmocka_unit_test(the_first_page_has_the_load_the_guarantees_and_the_cost),
         cmocka_unit_test(a_topic_says_nothing_of_how_offsets_are_stored),
