@@ -84,6 +84,11 @@ double room_highest_rate(const struct room *r, double seconds)
                 t.dir_free_bytes / r->partition_bytes);
 }
 
+bool room_is_half_used(const struct room *r, const struct target *now)
+{
+    return share_of(r, now).free_bytes < room_broker_bytes(r) / 2;
+}
+
 bool room_fits(const struct room *r, const struct target *now, double rate, double seconds)
 {
     struct target t = share_of(r, now);

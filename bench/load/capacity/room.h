@@ -25,6 +25,9 @@ double room_broker_bytes(const struct room *r);
 // The highest rate that fits for so many seconds into new topics.
 double room_highest_rate(const struct room *r, double seconds);
 
+// Whether half of the room is taken, with the disks as they are `now`.
+bool room_is_half_used(const struct room *r, const struct target *now);
+
 // Whether so many seconds at this rate fit, with the disks as they are `now`.
 bool room_fits(const struct room *r, const struct target *now, double rate, double seconds);
 

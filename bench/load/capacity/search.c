@@ -2,8 +2,10 @@
 
 #include <math.h>
 
-static const double FASTER = 1.05;     // a smaller gain in a warm-up is noise
-static const double OVERLOAD = 2;      // a warm-up offers so many times what the side has carried
+static const double FASTER = 1.05; // a smaller gain in a warm-up is noise
+static const double OVERLOAD = 2;  // a warm-up offers so many times what the side has carried
+static const double RELENT =
+    3; // but it offers at most so many times less than before, because a cold side carries next to nothing
 static const double WARM_SHARE = 0.33; // of the time limit
 static const double FIRST_SHARE = 0.7; // of what the warm-up carried
 static const double STRIDE_MAX = 4, LOWER = 0.9;
@@ -101,7 +103,9 @@ static double warm_rate(const struct search *s, uint32_t side)
         return allowed(s, side, s->rules.first);
     for (uint32_t i = 0; i < r->steps_n; i++)
         most = fmax(most, r->steps[i].achieved);
-    return most > 0 ? allowed(s, side, rounded(s, OVERLOAD * most)) : highest(s, side);
+    if (!r->steps_n)
+        return highest(s, side);
+    return allowed(s, side, rounded(s, fmax(OVERLOAD * most, r->steps[r->steps_n - 1].offered / RELENT)));
 }
 
 static void begin_search(struct search *s, uint32_t side)

@@ -19,11 +19,13 @@
 static const double CLOSING_SHARE =
     1 / 12.0; // of the time limit, for a cluster that hangs, the report and the deletions
 static const double CLOSING_S = 60; // they get at least so long, however short the limit is
-static const double FREEING_S = 75; // Kafka removes a deleted topic's files after a minute
+static const double FREEING_S = 75; // a broker removes a deleted topic's files after a minute
 static const double HEALTH_SHARE =
     0.25; // of the time that is left, at most, for replicas to catch up after an overload
+static const double QUOTA_WINDOW_S = 11; // by default, a quota forgets what is older
 // For the estimate: steps of a usual search, and the seconds that one needs to connect and to form groups.
 enum { USUAL_WARM_STEPS = 4, USUAL_STEPS = 10, CONNECT_S = 1, JOIN_S = 3 };
+enum { POLL_US = 250000 };
 
 struct ramp {
     struct session *session;
@@ -32,8 +34,9 @@ struct ramp {
     struct search search;
     struct search_order order;
     struct room rooms[2];
-    double began;
-    bool bounds_met;
+    double began, renewed;     // by clock_s; the topics were last deleted at the second, or it is 0
+    double throttled_until[2]; // likewise
+    bool bounds_met, has_run[2];
     struct sbuf bounds;                            // as judged at the latest step
     struct plan *leftovers[2][CAPACITY_STEPS_MAX]; // of the steps whose groups are still to be deleted
     uint32_t leftovers_n[2];
@@ -127,18 +130,28 @@ static int check_load(const struct ramp *r)
     return why ? 2 : 0;
 }
 
-static void announce(const struct ramp *r, const struct search_rules *rules, double limit_s)
+static void put_time(double seconds, struct sbuf *out)
 {
+    sbuf_printf(out, seconds < 120 ? "%.0f s" : "%.0f minutes", ceil(seconds < 120 ? seconds : seconds / 60));
+}
+
+static void announce(const struct ramp *r, const struct search_rules *rules)
+{
+    double limit_s = rules->limit_s;
     const struct capacity *c = &r->result;
     double warm = fmin(fmax(USUAL_WARM_STEPS, rules->warm_least), rules->warm_most), rounds = c->rounds + 1;
     double loaded_s = warm * rules->warm_s + USUAL_STEPS * c->step_s + rounds * c->round_s;
     double idle_s = (warm + USUAL_STEPS + rounds) * (CONNECT_S + (plan_has_groups(r->plan) ? JOIN_S : 0));
     double rate = c->unit == CAPACITY_SCALE ? 1 : c->unit == CAPACITY_TRANSACTIONS ? 1e3 : 1e5;
-    char limit[48] = "";
-    if (!isinf(limit_s))
-        (void)snprintf(limit, sizeof(limit), ", and at most %.3g", limit_s / 60);
-    load_say("the search for the highest rate with a p99 of at most %g ms takes about %.0f minutes%s",
-             c->bound_ms, ceil(fmin(c->sides_n * (loaded_s + idle_s), limit_s) / 60), limit);
+    struct sbuf time = {0};
+    put_time(fmin(c->sides_n * (loaded_s + idle_s), limit_s), &time);
+    if (!isinf(limit_s)) {
+        sbuf_puts(&time, ", and at most ");
+        put_time(limit_s, &time);
+    }
+    load_say("the search for the highest rate with a p99 of at most %g ms takes about %s", c->bound_ms,
+             sbuf_cstr(&time));
+    sbuf_free(&time);
     for (uint32_t side = 0; side < c->sides_n; side++) {
         const struct room *room = &r->rooms[side];
         load_say("%s: it overloads this cluster, and writes about %.1f GB%s for each %.0f %s that it "
@@ -210,7 +223,7 @@ static int prepare(struct ramp *r)
     if (config->replay)
         rules.highest = fmin(rules.highest, replay_scale_max(config->replay));
     if (!config->quiet)
-        announce(r, &rules, rules.limit_s);
+        announce(r, &rules);
     double limit_s = rules.limit_s;
     rules.limit_s *= 1 - CLOSING_SHARE;
     end_at(r, fmax(limit_s - 1, rules.limit_s + CLOSING_S));
@@ -264,10 +277,12 @@ static int keep_step(const struct conduct *c, void *arg)
         r->leftovers[k->side][r->leftovers_n[k->side]++] = plan_copy(p);
     if (compare_check_faults(c, k))
         return 1;
-    if (!c->total.ack.count && !c->made_all && !c->unsent && r->order.phase != CAPACITY_WARM)
+    struct capacity_step step = step_of(c);
+    if (!c->total.ack.count && step.failure == CAPACITY_SUSTAINED && r->order.phase != CAPACITY_WARM)
         return compare_fail(k, p->recorded ? "no batch was due in the measured time: raise duration.s"
                                            : "no record was due in the measured time: raise ramp.step.s");
-    struct capacity_step step = step_of(c);
+    double throttle_s = (double)SL_MAX(c->total.throttle_max_ms, c->drained.throttle_max_ms) / 1e3;
+    r->throttled_until[k->side] = clock_s() + fmin(throttle_s, QUOTA_WINDOW_S);
     search_add(&r->search, elapsed_s(r), step);
     compare_keep_run(k->result, k->load, k->side, c);
     if (c->failed[CHECK_COMPRESSION][0])
@@ -285,6 +300,7 @@ static int renew_topics(struct ramp *r)
     if (!r->session->config->quiet)
         load_say("deleting the topics, to make room on the disks");
     int status = compare_drop(r->session, 0);
+    r->renewed = clock_s();
     for (uint32_t side = 0; side < r->result.sides_n && !status; side++) {
         r->rooms[side].written = 0;
         status = compare_run_once(contender_of(r, side), contender_of(r, side)->plan, NULL);
@@ -292,6 +308,7 @@ static int renew_topics(struct ramp *r)
     return status;
 }
 
+// Topics go before the room is used up, so that further steps can run while the brokers delay the deletion.
 static int make_room(struct ramp *r, bool *fits)
 {
     const struct search_order *o = &r->order;
@@ -299,14 +316,17 @@ static int make_room(struct ramp *r, bool *fits)
     struct target now;
     int status = inspect(r, o->side, &now);
     *fits = !status && room_fits(room, &now, o->rate, o->seconds);
-    if (status || *fits || r->session->config->keep_topics || !r->plan->create)
+    if (status || r->session->config->keep_topics || !r->plan->create)
         return status;
-    status = renew_topics(r);
-    for (double until = clock_s() + fmin(FREEING_S, left_s(r) - o->seconds); !status; usleep(250000)) {
+    bool freeing = r->renewed > 0 && clock_s() < r->renewed + FREEING_S;
+    if (!*fits || (!freeing && room_is_half_used(room, &now)))
+        status = renew_topics(r);
+    double until = clock_s() + fmin(FREEING_S, left_s(r) - o->seconds);
+    for (bool first = true; !status && !*fits && (first || clock_s() < until) && !load_interrupted();
+         first = false) {
+        usleep(POLL_US);
         status = inspect(r, o->side, &now);
         *fits = !status && room_fits(room, &now, o->rate, o->seconds);
-        if (*fits || clock_s() >= until || load_interrupted())
-            break;
     }
     return status;
 }
@@ -324,6 +344,9 @@ static int run_step(struct ramp *r)
         search_stop(&r->search, o->side, CAPACITY_DISK);
         return 0;
     }
+    // A quota would charge this step for what the one before has overdrawn.
+    while (clock_s() < r->throttled_until[o->side] && left_s(r) > o->seconds && !load_interrupted())
+        usleep(POLL_US);
     compare_await_health(k, fmin(r->session->config->settle_s, HEALTH_SHARE * (left_s(r) - o->seconds)));
     struct plan *plan = plan_copy(k->plan);
     defaults_step(plan, o);
@@ -332,6 +355,7 @@ static int run_step(struct ramp *r)
                        (unsigned long long)r->session->tag, 'a' + o->side, r->result.sides[o->side].steps_n);
         SL_ASSERT(plan_set(plan, "group", group, err, sizeof(err)) == 0);
     }
+    r->has_run[o->side] = true;
     r->rooms[o->side].written += o->rate * o->seconds;
     status = load_interrupted() || compare_run_once(k, plan, keep_step);
     plan_free(plan);
@@ -344,7 +368,7 @@ static void delete_groups(struct ramp *r, uint32_t side)
 {
     const struct contender *k = contender_of(r, side);
     bool ok = true;
-    if (r->plan->committers && r->rooms[side].written + r->result.sides[side].steps_n > 0)
+    if (r->plan->committers && r->has_run[side])
         ok = target_delete_groups(k->plan, k->security, (uint32_t)k->plan->groups, committer_group);
     for (uint32_t i = 0; i < r->leftovers_n[side]; i++) {
         struct plan *p = r->leftovers[side][i];

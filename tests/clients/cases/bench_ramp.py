@@ -55,7 +55,7 @@ def two_clusters(ctx, broker):
     check(c["a"]["typical"]["batch_bytes"] > 0 and c["a"]["typical"]["cost"] != c["b"]["typical"]["cost"], f"A's round: {c['a']}")
     check(" ".join(c["summary"].split()) in " ".join(out.split()) and "at least 200" in c["summary"], out)
     first = err.splitlines()[:2]
-    check("minutes, and at most 15" in first[0] and "writes about" in first[1], err)
+    check(", and at most 15 minutes" in first[0] and "writes about" in first[1], err)
     nothing_is_left(ctx, broker)
 
 
@@ -75,14 +75,9 @@ def commits_and_transactions(ctx, broker):
 
 
 def a_slow_consumer_sustains_nothing(ctx, broker):
-    """Its quota is a two-hundredth of the rate, and the producer is not held up."""
-    quota = ["--user", "ANONYMOUS", "--client-id", "sluice-bench"]
-    sluice(ctx, broker, "quota", "set", *quota, "consumer_byte_rate=5000")
-    try:
-        status, r, _, _ = ramp(ctx, "-b", broker.bootstrap, "e2e", "ramp", *LENIENT, "drain.s=0.2", "record.bytes=10000", "ramp.from=100",
-                               "ramp.to=100")  # fmt: skip
-    finally:
-        sluice(ctx, broker, "quota", "delete", *quota)
+    """A response takes one batch with one record, and then the next fetch waits a second for more bytes than there are."""
+    slow = ["fetch.min.bytes=1g", "fetch.wait.ms=1000", "fetch.bytes=1024", "record.bytes=2000", "batch.bytes=2500", "drain.s=0.2"]
+    status, r, _, _ = ramp(ctx, "-b", broker.bootstrap, "e2e", "ramp", *LENIENT, *slow, "ramp.from=50", "ramp.to=50")
     a = r["capacity"]["a"]
     same((NOT_VALID, 0, None), (status, r["ramp_records_per_s"], a["rate"]), "the result")
     check(len(r["steps"]) >= 2 and all(step["failure"] in ("unread", "unacknowledged") for step in a["steps"]), f"steps: {a['steps']}")
@@ -119,7 +114,7 @@ def a_small_disk_limits_the_rate(ctx):
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", volume], capture_output=True, check=False).returncode:
         raise Unavailable("it cannot mount a tmpfs")
     ctx.afterwards.callback(subprocess.run, ["umount", "--lazy", volume], check=False)
-    broker = ctx.broker(CONFIG | {"sluice.journal.file.bytes": None}, name="small")
+    broker = ctx.broker(CONFIG | {"sluice.journal.file.bytes": None, "log.segment.delete.delay.ms": 0}, name="small")
     status, r, _, err = ramp(ctx, "-b", broker.bootstrap, "produce", "ramp", *LENIENT, "record.bytes=100000", "batch.bytes=200k")
     a = r["capacity"]["a"]
     check(status in (0, NOT_VALID) and not r["outages"]["refused"], err)

@@ -220,6 +220,18 @@ static void a_cold_side_is_warmed(void **state)
     assert_false(search()->sides[0].steady);
 }
 
+// A JVM's first seconds go to loading classes and creating partitions.
+static void a_first_step_without_throughput_does_not_starve_the_warm_up(void **state)
+{
+    struct search_order o;
+    begin(0, 1, (struct model){.limit = 2e5, .throughput = 2}, (struct model){0});
+    search_init(&t.search, &t.rules, &t.result);
+    assert_true(search_next(&t.search, 0, &o));
+    search_add(&t.search, 10,
+               (struct capacity_step){.achieved = 18, .consumed = 18, .failure = CAPACITY_UNACKNOWLEDGED});
+    assert_true(search_next(&t.search, 10, &o) && o.rate > 4e5);
+}
+
 static void a_failed_confirmation_lowers_by_a_tenth(void **state)
 {
     struct model honest = {.limit = 1e5, .throughput = 2}, bursts = honest;
@@ -326,6 +338,7 @@ int main(void)
         cmocka_unit_test(twins_have_no_winner),
         cmocka_unit_test(noise_neither_hides_a_difference_nor_moves_a_limit),
         cmocka_unit_test(a_cold_side_is_warmed),
+        cmocka_unit_test(a_first_step_without_throughput_does_not_starve_the_warm_up),
         cmocka_unit_test(a_failed_confirmation_lowers_by_a_tenth),
         cmocka_unit_test(other_limits_give_lower_bounds),
         cmocka_unit_test(without_a_sustained_rate_there_is_no_ratio),

@@ -82,7 +82,10 @@ static void half_of_the_free_space_stays_free(void **state)
     assert_int_equal(room_init(&r, &first, p, NULL, err, sizeof(err)), 0);
     double rate = room_highest_rate(&r, 10);
     assert_true(rate > 3e6 && rate < 5e6 && room_fits(&r, &now, rate, 10) && !room_fits(&r, &now, 5e6, 10));
+    now.free_bytes = now.dir_free_bytes = 76e9;
+    assert_false(room_is_half_used(&r, &now));
     now.free_bytes = now.dir_free_bytes = 51e9;
+    assert_true(room_is_half_used(&r, &now));
     assert_true(room_fits(&r, &now, 5e4, 10) && !room_fits(&r, &now, 1e5, 10));
     now.free_bytes = now.dir_free_bytes = 1e9;
     assert_false(room_fits(&r, &now, 1, 10));
