@@ -169,7 +169,7 @@ static void emit_limit(const struct compare_rows *r, uint32_t side, const struct
     struct sbuf when = {0};
     if (!step)
         return;
-    sbuf_puts(&when, " at ");
+    sbuf_puts(&when, step->phase == CAPACITY_WARM ? " in the warm-up at " : " at ");
     put_rate(r->c->capacity, step->offered, false, &when);
     front_limit_row(r, side, sbuf_cstr(&when), &step->cost);
     sbuf_free(&when);

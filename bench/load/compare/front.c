@@ -275,7 +275,8 @@ void front_usage_rows(const struct compare_rows *r, const struct compare_batches
             continue;
         for (int side = 0; side < 2; side++)
             cost_figure_text(&costs[side], figure, &cells[side]);
-        emit_cells(r, cost_figure_name(figure), cells);
+        bool offset = figure == COST_US_PER_RECORD && r->c->loads[0].commits;
+        emit_cells(r, offset ? "CPU us an offset" : cost_figure_name(figure), cells);
     }
     if (first)
         same_bytes_row(r, batches);

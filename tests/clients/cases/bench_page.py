@@ -10,7 +10,7 @@ from lib.results import check, same
 PAPERS = {"A4": (8.27, 11.69), "Letter": (8.5, 11)}  # inches
 LABEL = "<img src=x onerror=alert(1)>, on three machines with 8 cores, 32 GiB of memory and a volume of 250 MB/s each"
 LOAD = ["partitions=2", "compression=lz4", "key.bytes=16", "record.bytes=300-2000"]
-# No machine is too slow for this bound. Whether a rate is sustained is not this test's question.
+# No machine is too slow for this bound. The test does not depend on whether a rate is sustained.
 RAMP = ["ramp", "ramp.p99.ms=60000", "ramp.from=20", "ramp.to=20", "ramp.step.s=0.5", "ramp.round.s=0.5", "own.groups=0"]
 
 
