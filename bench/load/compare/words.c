@@ -100,8 +100,9 @@ static void records(const struct plan *p, struct sbuf *out)
     if (strcmp(p->key_bytes, "0") == 0) {
         sbuf_puts(out, "; no keys");
     } else {
-        sbuf_printf(out, "; %s of ", words_count((double)p->keys, "key").text);
+        sbuf_puts(out, "; keys of ");
         sizes(p->key_bytes, out);
+        sbuf_printf(out, ", drawn from %s", words_amount((double)p->keys).text);
     }
     sbuf_printf(out, "; %s compression\n",
                 p->compression ? batch_codec_name((unsigned)p->compression) : "no");

@@ -221,7 +221,7 @@ static void one_cluster_in_each_unit(void **state)
 static void the_first_page_has_the_load_the_guarantees_and_the_cost(void **state)
 {
     static const char *const PARTS[] = {"values of 300 to 2000 bytes",
-                                        "1,000,000 keys of 16 bytes; lz4 compression",
+                                        "keys of 16 bytes, drawn from 1,000,000; lz4 compression",
                                         "1 with 48 partitions",
                                         "3 groups of 2 consumers",
                                         "3 replicas, acks=all, min.insync.replicas=2",
