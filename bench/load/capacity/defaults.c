@@ -49,8 +49,8 @@ void defaults_load(struct plan *p, uint32_t brokers)
         plan_default(p, "stamp", "1");
     machine_read(&machine, "");
     uint32_t clients = (uint32_t)SL_MAX(p->producers + p->committers + p->transactors, 1);
-    default_number(p, "threads",
-                   SL_MAX(SL_MIN(SL_MIN(machine_cores(&machine) / 2, clients), (uint32_t)THREADS_MAX), 1U));
+    uint32_t threads = SL_MIN(machine_cores(&machine) / 2, clients);
+    default_number(p, "threads", fmax(fmin(threads, THREADS_MAX), 1));
     default_number(p, "replication", SL_MIN(brokers, (uint32_t)REPLICAS));
     // What is still outstanding by then has missed the bound, and a longer wait only costs time.
     default_number(p, "drain.s", fmin(fmax(2 * p->ramp_p99_ms / 1e3, 2), 10));

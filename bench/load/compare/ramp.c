@@ -25,7 +25,7 @@ static const double HEALTH_SHARE =
 static const double QUOTA_WINDOW_S = 11; // by default, a quota forgets what is older
 // For the estimate: steps of a usual search, and the seconds that one needs to connect and to form groups.
 enum { USUAL_WARM_STEPS = 4, USUAL_STEPS = 10, CONNECT_S = 1, JOIN_S = 3 };
-enum { POLL_US = 250000 };
+enum { POLL_US = 250000, CLOSING_TIMEOUT_MS = 8000 };
 
 struct ramp {
     struct session *session;
@@ -156,7 +156,7 @@ static void announce(const struct ramp *r, const struct search_rules *rules)
         const struct room *room = &r->rooms[side];
         load_say("%s: it overloads this cluster, and writes about %.1f GB%s for each %.0f %s that it "
                  "sustains; it keeps at "
-                 "most %.1f GB on a broker, %s",
+                 "most %.2f GB on a broker, %s",
                  contender_of(r, side)->label, loaded_s * rate * room->bytes / 1e9,
                  r->plan->compression ? " before compression" : "", rate, unit_name(r),
                  room_broker_bytes(room) / 1e9,
@@ -196,6 +196,18 @@ static int check_time(const struct ramp *r, const struct search_rules *rules)
     return 2;
 }
 
+// The report and the room on the disks depend on the partitions and replicas of a topic that exists.
+static int learn_topic(struct ramp *r)
+{
+    const struct compare_config *config = r->session->config;
+    struct load l = {.plan = r->plan, .security = config->security[0], .quiet = config->quiet};
+    SL_ASSERT(plan_set(r->plan, "brokers", config->brokers[0], l.err, sizeof(l.err)) == 0);
+    int status = load_run(&l);
+    if (l.err[0])
+        load_say("%s", l.err);
+    return status;
+}
+
 static int prepare(struct ramp *r)
 {
     struct session *s = r->session;
@@ -205,13 +217,14 @@ static int prepare(struct ramp *r)
     int status = check_load(r);
     for (uint32_t side = 0; side < r->result.sides_n && !status; side++)
         status = inspect(r, side, &targets[side]);
+    defaults_load(r->plan, SL_MIN(targets[0].brokers, targets[1].brokers));
+    status = status || r->plan->create ? status : learn_topic(r);
     if (status)
         return status;
-    defaults_load(r->plan, SL_MIN(targets[0].brokers, targets[1].brokers));
     unused_warn(r->plan);
     compare_add(s, NULL, NULL, r->plan);
     status = config->replay ? compare_replay_admit(s) : 0;
-    // All topics first: a cluster that cannot take the load shows at once, and an existing topic's size becomes known.
+    // All topics first: a cluster that cannot take the load shows at once.
     for (uint32_t side = 0; side < r->result.sides_n && !status; side++)
         status = compare_run_once(contender_of(r, side), contender_of(r, side)->plan, NULL);
     struct search_rules rules = defaults_rules(r->plan, config->warm_given ? config->warm_s : -1, &r->result);
@@ -341,6 +354,9 @@ static int run_step(struct ramp *r)
     if (status || load_interrupted())
         return 1;
     if (!fits) {
+        load_say("%s: its search ends, because the next step would leave less than half of the space that "
+                 "was free",
+                 k->label);
         search_stop(&r->search, o->side, CAPACITY_DISK);
         return 0;
     }
@@ -372,6 +388,7 @@ static void delete_groups(struct ramp *r, uint32_t side)
         ok = target_delete_groups(k->plan, k->security, (uint32_t)k->plan->groups, committer_group);
     for (uint32_t i = 0; i < r->leftovers_n[side]; i++) {
         struct plan *p = r->leftovers[side][i];
+        p->timeout_ms = k->plan->timeout_ms;
         ok = ok &&
              target_delete_groups(p, k->security,
                                   (uint32_t)p->subscriptions * plan_groups_per_subscription(p), member_group);
@@ -379,10 +396,16 @@ static void delete_groups(struct ramp *r, uint32_t side)
     }
 }
 
+// After a failure a cluster may hang, and its timeouts must leave time for the other one.
 static void clean_up(struct session *s)
 {
-    for (uint32_t side = 0; side < s->ramp->result.sides_n; side++)
-        delete_groups(s->ramp, side);
+    struct ramp *r = s->ramp;
+    bool may_hang = s->result.failed && !load_interrupted();
+    for (uint32_t side = 0; side < r->result.sides_n && s->result.loads_n; side++) {
+        struct plan *p = contender_of(r, side)->plan;
+        p->timeout_ms = may_hang ? SL_MIN(p->timeout_ms, (int64_t)CLOSING_TIMEOUT_MS) : p->timeout_ms;
+        delete_groups(r, side);
+    }
 }
 
 int compare_ramp(struct session *s, const struct plan *given)

@@ -1,6 +1,7 @@
-"""`sluice bench ramp` searches, confirms and cleans up. How close it comes to a known limit is timed, and left to bench_limits."""
+"""`sluice bench ramp` searches, confirms and cleans up. How close it comes to a known limit is timed, and left to perf/limits."""
 
 import json
+import shutil
 import signal
 import subprocess
 
@@ -66,6 +67,16 @@ def one_cluster_keeps_its_json(ctx, broker):
     nothing_is_left(ctx, broker)
 
 
+def an_existing_topic_stays(ctx, broker):
+    sluice(ctx, broker, "topic", "create", "mine", "--partitions", "3")
+    words = ["ramp", "create=0", "topic=mine", "consumers=0", "ramp.from=100", "ramp.to=100"]
+    words += [word for word in LENIENT if word != "partitions=2"]
+    _, r, out, _ = ramp(ctx, "-b", broker.bootstrap, *words)
+    same(("mine", ["mine"]), (r["plan"]["topic"], topics(broker)), "the topic")
+    check("3 partitions" in out and "48 partitions" not in out, out)
+    sluice(ctx, broker, "topic", "delete", "mine", "--yes")
+
+
 def commits_and_transactions(ctx, broker):
     for words, unit in (("commit ramp committers=2 groups=4", "offsets"), ("ramp txn transactors=4 txn.partitions=2", "transactions")):
         status, r, _, _ = up_to(ctx, 20, "-b", broker.bootstrap, *words.split())
@@ -75,8 +86,8 @@ def commits_and_transactions(ctx, broker):
 
 
 def a_slow_consumer_sustains_nothing(ctx, broker):
-    """A response takes one batch with one record, and then the next fetch waits a second for more bytes than there are."""
-    slow = ["fetch.min.bytes=1g", "fetch.wait.ms=1000", "fetch.bytes=1024", "record.bytes=2000", "batch.bytes=2500", "drain.s=0.2"]
+    """Its fetch waits a minute for more bytes than a step writes. The producer is not held up."""
+    slow = ["fetch.min.bytes=1m", "fetch.wait.ms=60000", "drain.s=0.2"]
     status, r, _, _ = ramp(ctx, "-b", broker.bootstrap, "e2e", "ramp", *LENIENT, *slow, "ramp.from=50", "ramp.to=50")
     a = r["capacity"]["a"]
     same((NOT_VALID, 0, None), (status, r["ramp_records_per_s"], a["rate"]), "the result")
@@ -114,13 +125,15 @@ def a_small_disk_limits_the_rate(ctx):
     if subprocess.run(["mount", "-t", "tmpfs", "-o", "size=64m", "tmpfs", volume], capture_output=True, check=False).returncode:
         raise Unavailable("it cannot mount a tmpfs")
     ctx.afterwards.callback(subprocess.run, ["umount", "--lazy", volume], check=False)
-    broker = ctx.broker(CONFIG | {"sluice.journal.file.bytes": None, "log.segment.delete.delay.ms": 0}, name="small")
+    broker = ctx.broker(CONFIG | {"sluice.journal.file.bytes": None, "log.segment.delete.delay.ms": 0, "sluice.reactors": 1}, name="small")
+    # The broker makes these in the background, and the search would count them against its room.
+    wait_until(lambda: shutil.disk_usage(volume).free < 32 << 20, 60, "the journal's files and the ballast")
     status, r, _, err = ramp(ctx, "-b", broker.bootstrap, "produce", "ramp", *LENIENT, "record.bytes=100000", "batch.bytes=200k")
     a = r["capacity"]["a"]
     check(status in (0, NOT_VALID) and not r["outages"]["refused"], err)
-    check(max(step["offered"] for step in a["steps"]) * 0.5 * 100_000 < 32 << 20, f"a step could fill half of the disk: {a['steps']}")
+    check(max(step["offered"] for step in a["steps"]) * 0.5 * 100_000 < 16 << 20, f"a step could take half of the free space: {a['steps']}")
     written = sum(step["mb_per_s"] * 0.4 for step in a["steps"])
-    check(written < 32 or "to make room" in err, f"{written} MB were written, and none deleted: {err}")
+    check(written < 16 or "to make room" in err, f"{written} MB were written, and none deleted: {err}")
     nothing_is_left(ctx, broker)
     broker.stop()
 
@@ -128,7 +141,7 @@ def a_small_disk_limits_the_rate(ctx):
 def run(ctx):
     broker = ctx.broker(CONFIG)
     for test in (two_clusters, one_cluster_keeps_its_json, commits_and_transactions, a_slow_consumer_sustains_nothing,
-                 an_interruption_leaves_nothing, too_little_time_is_refused, keys_are_not_ignored):  # fmt: skip
+                 an_existing_topic_stays, an_interruption_leaves_nothing, too_little_time_is_refused, keys_are_not_ignored):  # fmt: skip
         ctx.results.run(f"bench_ramp/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
     ctx.results.run("bench_ramp/a-small-disk-limits-the-rate", lambda: a_small_disk_limits_the_rate(ctx))

@@ -319,7 +319,8 @@ static void a_replay_searches_scales(void **state)
 {
     struct plan *p = plan_new();
     p->recorded = true;
-    for (double limit = 0.11; limit < 90; limit *= 1.07) {
+    for (int i = 0; i < 100; i++) {
+        double limit = 0.11 * pow(1.07, i);
         begin(0, 1, (struct model){.limit = limit, .throughput = 1}, (struct model){0});
         t.rules = defaults_rules(p, 0, &t.result);
         t.rules.room[0] = INFINITY;
