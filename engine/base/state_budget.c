@@ -97,6 +97,12 @@ uint64_t state_budget_used(const struct state_budget *b)
     return used_but(b, STATE_KINDS);
 }
 
+// A kind is refused when less than a seventh of its own use is free.
+bool state_budget_is_crowded_by(const struct state_budget *b, enum state_kind kind)
+{
+    return b && b->max - SL_MIN(state_budget_used(b), b->max) < used_but(b, kind) / 4;
+}
+
 // What a borrowing kind may hold, if it may count `room` bytes.
 static uint64_t with_loan(const struct state_budget *b, enum state_kind kind, uint64_t room, uint32_t price)
 {

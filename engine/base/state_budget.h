@@ -17,6 +17,7 @@
 #define SLUICE_BASE_STATE_BUDGET_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 enum state_kind {
@@ -85,6 +86,8 @@ uint32_t state_budget_sockets(const struct state_budget *b);
 
 // The sum of what the kinds count.
 uint64_t state_budget_used(const struct state_budget *b);
+// Whether so little is free that the kinds other than `kind` may soon be refused. `b` may be NULL.
+bool state_budget_is_crowded_by(const struct state_budget *b, enum state_kind kind);
 // The name of the limit whose kind holds the most. Static storage.
 const char *state_budget_largest(const struct state_budget *b);
 

@@ -72,8 +72,7 @@ static uint64_t evict_by(const struct eviction *v, enum producer_eviction_rule r
 static bool needs_room(const struct shard *s)
 {
     const struct producer_budget *b = s->cfg.producers;
-    return producer_budget_is_tight(b) &&
-           (producer_budget_is_overfull(b) || b->refusals != s->eviction.refusals);
+    return producer_budget_is_tight(b) && (producer_budget_is_overfull(b) || b->demand != s->eviction.demand);
 }
 
 // The longest idle go first.
@@ -88,15 +87,15 @@ static void evict_fiber(void *arg)
             v.keys[v.n++] = p->key;
     for (size_t i = 0; i < SL_ARRAY_LEN(IDLE_S); i++)
         (void)evict_by(&v, EVICT_IDLE, IDLE_S[i]);
-    s->eviction.by_timestamps = needs_room(s);
-    s->eviction.refusals = s->cfg.producers->refusals;
-    // A refusal costs a log only its oldest quarter. Otherwise one shard of many would lose its newest entries too.
-    bool overfull = producer_budget_is_overfull(s->cfg.producers);
-    for (bool more = s->eviction.by_timestamps; more;)
-        more = (evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0)) && overfull;
+    bool needed = needs_room(s), found = needed;
+    s->eviction.demand = s->cfg.producers->demand;
+    // A round takes a log's oldest quarter. More rounds than needed would cost one shard of many its newest entries too.
+    for (bool more = needed; more; more = found && producer_budget_is_overfull(s->cfg.producers))
+        found = evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0);
     free(v.keys);
+    s->eviction.by_timestamps = needed;
     s->eviction.not_before =
-        tight && producer_budget_is_near(s->cfg.producers) ? reactor_now(s->r) + TICK_NS : 0;
+        tight && !found && producer_budget_is_near(s->cfg.producers) ? reactor_now(s->r) + TICK_NS : 0;
     s->eviction.running = false;
     shard_fiber_ends(s);
 }
@@ -134,7 +133,7 @@ static void look(struct shard *s)
     if (producer_budget_is_tight(b))
         evict(s);
     else
-        s->eviction.refusals = b->refusals;
+        s->eviction.demand = b->demand;
 }
 
 // Another shard's new producers may need what is idle here.
@@ -216,13 +215,13 @@ static enum producer_claim claim_of(const struct part *p, const struct batch_inf
 
 static bool has_room(struct part *p, enum producer_claim claim)
 {
+    if (claim != CLAIM_FOLLOWED)
+        producer_budget_announce(p->s->cfg.producers);
     look(p->s);
     if (producer_budget_admits(p->s->cfg.producers, log_producers(p->log), claim) ||
         log_limits_exempt(p->log))
         return true;
     reactor_count(p->s->r, METRIC_PRODUCERS_REFUSED, 1);
-    p->s->cfg.producers->refusals++;
-    look(p->s);
     return false;
 }
 

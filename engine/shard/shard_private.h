@@ -285,7 +285,7 @@ struct shard {
     struct { // producer_limit.c
         struct timer tick;
         uint64_t not_before; // monotonic ns
-        uint64_t refusals;   // of the budget, which need no more room here
+        uint64_t demand;     // the budget's, when this shard last made room or had enough
         uint32_t ticks;
         bool running;
         bool by_timestamps; // the last eviction let them decide

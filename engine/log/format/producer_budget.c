@@ -27,18 +27,10 @@ static uint64_t unlowered(const struct producer_budget *b)
     return SL_MAX(entries, producer_budget_limit(b));
 }
 
-static uint64_t reserve_of(const struct producer_budget *b)
-{
-    return b->limits.entries / 8 + 1;
-}
-
-// That is more than a leader admits with both of its reserves, so only a start, a follower or a falling limit gets here.
 static uint64_t overfull_from(const struct producer_budget *b)
 {
-    uint64_t limit = unlowered(b), followed = b->limits.followed;
-    if (SL_CANARY(STAMPS_EVICT_EARLY))
-        return tight_from(limit);
-    return SL_MIN(limit + limit / 16 + reserve_of(b), followed);
+    bool early = state_budget_is_crowded_by(b->state, STATE_PRODUCERS) || SL_CANARY(STAMPS_EVICT_EARLY);
+    return early ? tight_from(unlowered(b)) : unlowered(b) + 1;
 }
 
 void producer_budget_set_limits(struct producer_budget *b, struct producer_limits limits)
@@ -125,6 +117,14 @@ bool producer_budget_is_overfull(const struct producer_budget *b)
     return b->used >= overfull_from(b);
 }
 
+// The last 64th lasts until the other shards have made room too.
+void producer_budget_announce(struct producer_budget *b)
+{
+    uint64_t limit = producer_budget_limit(b);
+    if (b->used >= limit - limit / 64)
+        b->demand++;
+}
+
 bool producer_budget_borrows(const struct producer_budget *b)
 {
     return b->used > b->limits.entries;
@@ -133,6 +133,11 @@ bool producer_budget_borrows(const struct producer_budget *b)
 bool producer_budget_is_tight(const struct producer_budget *b)
 {
     return b->used >= tight_from(producer_budget_limit(b));
+}
+
+static uint64_t reserve_of(const struct producer_budget *b)
+{
+    return b->limits.entries / 8 + 1;
 }
 
 static uint64_t small_share(const struct producer_budget *b)

@@ -2,7 +2,7 @@
 //
 // An entry is idle after five minutes without a batch or marker, by the broker's monotonic clock. That clock has not seen what was
 // loaded from disk, or copied by a follower that is behind. Such an entry is *inherited*. It is idle five minutes after it came, or
-// sooner by its timestamp. A client chooses that, so it counts only when the budget is overfull or a producer has found no room. Even
+// sooner by its timestamp. A client chooses that, so it counts only when the budget is overfull or a new producer needs the room. Even
 // then it counts only for the lowest offsets of a log with many entries, and only if no earlier batch is recent; a crash interrupts the
 // batches at the highest offsets. An entry with an open transaction always stays.
 //
@@ -33,7 +33,8 @@ struct producer_budget {
     struct state_budget *state; // counts the entries. The owner may set it before other threads run
     _Atomic bool is_default;    // `state` decides the limit. The owner sets it
     _Atomic uint64_t returned;  // entries that returning producers have taken of their reserve
-    _Atomic uint64_t refusals;  // of batches so far; each shard makes room when it sees this rise
+    _Atomic uint64_t
+        demand; // new producers that came to a full budget; each shard makes room when this rises
     _Atomic uint64_t used, states;
     _Atomic uint64_t squares; // the sum of each state's count, squared
     _Atomic uint64_t copies;  // bytes of snapshots that wait to be written
@@ -76,8 +77,10 @@ bool producer_budget_is_near(const struct producer_budget *b);
 bool producer_budget_evicts(const struct producer_budget *b, enum producer_eviction_rule rule);
 // Whether eviction has to begin. That is shortly before the limit, so that nobody is refused while idle entries remain.
 bool producer_budget_is_tight(const struct producer_budget *b);
-// Whether there are more entries than a leader admits, which would take the memory of other state.
+// Whether there are more entries than the limit, or almost as many while other state is short of memory.
 bool producer_budget_is_overfull(const struct producer_budget *b);
+// Says that a client needs an entry. That raises b->demand if the limit is almost reached.
+void producer_budget_announce(struct producer_budget *b);
 // Whether the entries take more than their part, so that the idle ones should leave the memory to other state.
 bool producer_budget_borrows(const struct producer_budget *b);
 

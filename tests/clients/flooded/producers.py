@@ -179,8 +179,7 @@ def opens_above_the_limit(ctx, writer, limit_mib, producers, skew_ms, clean):
             flood.verify()
             ((used, most),) = site.limit(LIMIT)
             same(not skew_ms, "have been evicted to start" in site.said(), "whether the log warns of young entries")
-            bound = 1.19 * most if skew_ms else producers * PARTITIONS  # A leader admits that much with its reserves.
-            check(used < bound and site.total(EVICTED), f"{used} entries of {most} were loaded")
+            check(used < (most + 1 if skew_ms else producers * PARTITIONS) and site.total(EVICTED), f"{used} entries of {most} were loaded")
             site.kill_and_start()
             flood.verify()
 

@@ -155,7 +155,7 @@ static void loading_evicts_idle_entries_first(void **state)
             fill(&n, log, (uint32_t)sl_rand_below(&n.rand, 1000), WALL_MS - HOUR_MS);
             fill(&n, log, log == at ? young : 1, WALL_MS - 1000);
             put(&n.logs[log], INT64_MAX - 1, 5, false); // a wrong clock, behind a recent batch
-            assert_true(n.b.used <= limit + limit / 16 + limit / 8 + 1);
+            assert_true(n.b.used <= limit + 1);
         }
         for (uint32_t log = 0; log < LOGS; log++) {
             const struct producer_state *s = &n.logs[log];
@@ -170,16 +170,39 @@ static void loading_evicts_idle_entries_first(void **state)
     }
 }
 
-static void a_start_keeps_all_that_a_leader_admits(void **state)
+static void a_start_keeps_all_that_is_within_the_limit(void **state)
 {
     static struct node n;
     node_up(&n, 1, 1000);
-    const uint32_t admitted = 1000 + 1000 / 16 + 1000 / 8;
-    fill(&n, 0, admitted, WALL_MS - HOUR_MS);
-    assert_int_equal(n.b.used, admitted);
+    fill(&n, 0, 1000, WALL_MS - HOUR_MS);
+    assert_int_equal(n.b.used, 1000);
     fill(&n, 0, 2, WALL_MS - HOUR_MS);
-    assert_in_range(n.b.used, 500, 1000);
+    assert_in_range(n.b.used, 500, 800);
     node_down(&n);
+}
+
+// At their limit, entries leave the metadata room to grow, or else count as overfull.
+static void other_state_keeps_room(void **state)
+{
+    enum { POOL = 10 * 1000 * 1000, ENTRIES = 1000 };
+    static struct node n;
+    static struct state_budget pool;
+    const uint64_t parts[STATE_KINDS] = {
+        [STATE_METADATA] = POOL, [STATE_PRODUCERS] = ENTRIES * STATE_PRODUCER_BYTES};
+    for (uint64_t metadata = POOL / 50; metadata < POOL * 7 / 8; metadata += POOL / 50) {
+        state_budget_init(&pool, POOL, parts);
+        state_budget_lend(&pool, STATE_PRODUCERS, STATE_AT_COST);
+        state_budget_set(&pool, STATE_METADATA, metadata);
+        node_up(&n, 1, ENTRIES);
+        n.b.state = &pool;
+        n.b.is_default = true;
+        producer_budget_loaded(&n.b, 1);
+        fill(&n, 0, (uint32_t)producer_budget_limit(&n.b), WALL_MS - HOUR_MS);
+        assert_true(producer_budget_is_overfull(&n.b) ||
+                    state_budget_limit(&pool, STATE_METADATA, POOL, 1) > metadata);
+        assert_true(metadata > POOL / 4 || !producer_budget_is_overfull(&n.b));
+        node_down(&n);
+    }
 }
 
 static void young_entries_go_only_to_fit_in_memory(void **state)
@@ -277,7 +300,8 @@ int main(void)
         cmocka_unit_test(open_transactions_never_stop_a_follower),
         cmocka_unit_test(only_the_broker_s_clock_makes_idle),
         cmocka_unit_test(loading_evicts_idle_entries_first),
-        cmocka_unit_test(a_start_keeps_all_that_a_leader_admits),
+        cmocka_unit_test(a_start_keeps_all_that_is_within_the_limit),
+        cmocka_unit_test(other_state_keeps_room),
         cmocka_unit_test(young_entries_go_only_to_fit_in_memory),
         cmocka_unit_test(a_flooded_log_gives_its_memory_back),
         cmocka_unit_test(a_rebuilt_state_stays_near_the_live_one),

@@ -222,7 +222,7 @@ static int replicate(struct broker *b, int topic, int64_t timestamp, bool behind
     return t_replicate(b, topic, batch, n, 5, behind);
 }
 
-// Only their timestamps say that these entries are idle. They stay until a new producer finds no room.
+// Only their timestamps say that these entries are idle. They stay until a new producer needs the room.
 static void inherit(struct broker *b)
 {
     t_own_replicas(b);
@@ -233,10 +233,10 @@ static void inherit(struct broker *b)
         assert_int_equal(replicate(b, 0, 1, true), 0);
     fiber_sleep(3 * T_SECOND);
     assert_int_equal(budget.used, LIMIT);
-    budget.refusals++; // by another shard
+    producer_budget_announce(&budget); // by another shard
     fiber_sleep(2 * T_SECOND);
     assert_in_range(budget.used, LIMIT / 2, LIMIT * 3 / 4);
-    while (budget.used < LIMIT) // That refusal is used up.
+    while (budget.used < LIMIT) // That demand is met.
         assert_int_equal(replicate(b, 0, 1, true), 0);
     fiber_sleep(3 * T_SECOND);
     assert_int_equal(budget.used, LIMIT);
@@ -251,7 +251,7 @@ static void follow(struct broker *b)
         replica_follow(shard_find(b->s, &b->topics[topic].id, 0), 5);
     for (int i = 0; i < 5 * LIMIT; i++) // an old backlog does not wait
         assert_int_equal(replicate(b, 0, 1, true), 0);
-    assert_true(budget.used <= LIMIT + RESERVE + LIMIT / 8 + 1); // what a leader admits
+    assert_true(budget.used <= LIMIT + 1);
     uint32_t taken = 0;
     while (!replicate(b, 0, 1, false))
         assert_in_range(++taken, 1, FOLLOWED);
