@@ -403,6 +403,8 @@ static void unstamped_arrived(struct clane *l, const struct cpart *p, const uint
     uint64_t begin_us = run->t_begin / US + offset;
     if (b->max_timestamp < (int64_t)(begin_us / 1000)) // from before the run
         return;
+    if (!dues_has_producer(run->dues, batch_producer_id(header)))
+        return;
     uint32_t n = dues_find(run->dues, dues_key(header, number_of(l, p)), w->dues);
     if (!n && !run->replay &&
         (b->base_timestamp != b->max_timestamp || (b->attributes & BATCH_ATTR_LOG_APPEND_TIME))) {

@@ -8,13 +8,14 @@
 #include "engine/base/must.h"
 #include "engine/batch/batch.h"
 
-enum { BUCKETS = 1 << 15, WAYS = 8, POSITION_BITS = 48, HEAD_WORDS = 2 };
+enum { BUCKETS = 1 << 15, WAYS = 8, POSITION_BITS = 48, HEAD_WORDS = 2, PRODUCER_BITS = 1 << 20 };
 #define POSITION_MASK ((UINT64_C(1) << POSITION_BITS) - 1)
 
 struct dues {
     _Atomic uint64_t index[BUCKETS][WAYS]; // the top bits of a key, and its position; 0: empty
     _Atomic uint64_t words[DUES_WORDS];
-    _Atomic uint64_t next; // position; it counts on when the ring wraps
+    _Atomic uint64_t next;                          // position; it counts on when the ring wraps
+    _Atomic uint64_t producers[PRODUCER_BITS / 64]; // a bit for the hash of each id
 };
 
 struct dues *dues_new(void)
@@ -37,6 +38,22 @@ uint64_t dues_key(const uint8_t *header, uint32_t part)
     uint64_t sender = sl_hash_pair((uint64_t)producer, (uint64_t)part << 32 | which);
     return sl_hash_pair(sender,
                         (uint64_t)batch_base_timestamp(header) << 20 ^ (uint32_t)batch_record_count(header));
+}
+
+static uint64_t bit_of(int64_t id)
+{
+    return sl_hash_pair((uint64_t)id, 0) % PRODUCER_BITS;
+}
+
+bool dues_has_producer(const struct dues *d, int64_t id)
+{
+    return d->producers[bit_of(id) / 64] >> bit_of(id) % 64 & 1;
+}
+
+void dues_note_producer(struct dues *d, int64_t id)
+{
+    if (!dues_has_producer(d, id))
+        d->producers[bit_of(id) / 64] |= UINT64_C(1) << bit_of(id) % 64;
 }
 
 static uint64_t word_at(const struct dues *d, uint64_t position)

@@ -23,6 +23,11 @@ uint64_t dues_key(const uint8_t *header, uint32_t part);
 // A batch of over DUES_BATCH_MAX times is not noted, and of two batches with one key neither is found any more.
 void dues_note(struct dues *d, uint64_t key, const uint64_t *times, uint32_t n);
 
+// Notes a producer id of this run, or -1, before its first batch is sent.
+void dues_note_producer(struct dues *d, int64_t id);
+// Whether the id was noted. For each noted one, another id in a million is mistaken for it.
+bool dues_has_producer(const struct dues *d, int64_t id);
+
 // Copies the times of a batch to `times`, which has room for DUES_BATCH_MAX. Returns their number, or 0 if they are not known.
 uint32_t dues_find(const struct dues *d, uint64_t key, uint64_t *times);
 

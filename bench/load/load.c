@@ -152,6 +152,7 @@ static void records_prepare(struct run *run, const struct load *l)
 {
     struct pool_facts facts = run->cluster.facts;
     facts.commands = l->schedule != NULL;
+    facts.shared = !run->created;
     for (uint32_t i = 1; i < run->cluster.topics_n; i++)
         facts.uneven |= run->cluster.topics[i].parts_n != run->cluster.topics[0].parts_n;
     const char *obstacle = pool_obstacle(run->plan, &run->spec, facts);

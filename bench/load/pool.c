@@ -80,6 +80,8 @@ const char *pool_obstacle(const struct plan *plan, const struct prep_spec *spec,
         return "the load has no producers with compression";
     if (plan->stamp && stamps_needed(plan, facts))
         return stamps_needed(plan, facts);
+    if (plan->stamp && !plan->idempotence && facts.shared)
+        return "without idempotence, only stamps tell its records from others in an existing topic";
     if (keyed && facts.uneven)
         return "the topics differ in their partitions, and so in their keys";
     if (plan->pool == PLAN_POOL_ON)

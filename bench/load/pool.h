@@ -28,6 +28,7 @@ struct pool_facts {
     bool commands;    // --at
     bool compacted;   // a topic keeps one record of each key
     bool append_time; // a topic replaces timestamps
+    bool shared;      // the topics existed before the run, so others may write to them
     bool uneven;      // topics differ in their numbers of partitions
 };
 

@@ -156,9 +156,11 @@ static void batch_finish(struct producer *p, struct pbatch *b, int64_t wall_ms)
         batch_finish_prepared(p, b, h);
     else
         batch_finish_replayed(p, b, h);
-    if (run->dues)
-        dues_note(run->dues, dues_key(b->head, (uint32_t)(b->part->part - run->cluster.parts)), due,
-                  each_is_due ? b->n : 1);
+    if (!run->dues)
+        return;
+    dues_note_producer(run->dues, p->id);
+    dues_note(run->dues, dues_key(b->head, (uint32_t)(b->part->part - run->cluster.parts)), due,
+              each_is_due ? b->n : 1);
 }
 
 void part_renumber(struct producer *p, struct ppart *part)

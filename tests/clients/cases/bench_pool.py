@@ -2,12 +2,14 @@
 
 import json
 import statistics
+import time
 import zlib
 
+from lib import batch, wire
 from lib.results import check, same
 
 from cases.bench_loads import Load, near
-from cases.bench_targets import bench
+from cases.bench_targets import bench, start
 
 CONFIG = {"group.initial.rebalance.delay.ms": 0, "offsets.topic.num.partitions": 2}
 
@@ -64,6 +66,20 @@ def rebuilt_batches_count_from_their_first_record(ctx, broker):
     check(times["count"] == 10 and times["mean"] >= 450_000, f"times below the true ones: {times}")
 
 
+def other_producers_do_not_count(ctx, broker):
+    words = ["-q", "-j", "-", "-b", broker.bootstrap, "e2e", "topic=shared", "compression=lz4", "drain.s=60", "timeout.ms=60000"]
+    words += ["rate=20", "records=20", "duration.s=0", "warmup.s=0"]
+    bench(ctx, "-q", "-b", broker.bootstrap, "produce", "topic=shared", "records=1")
+    for idempotence in (1, 0):
+        with start(ctx, *words, f"idempotence={idempotence}") as p, wire.Connection(broker.host, broker.port) as c:
+            while p.poll() is None:
+                same(0, c.produce("shared", 0, batch.encode([b"other"])).error, "error of the other producer")
+                time.sleep(0.05)
+            result = json.loads(p.stdout.read())
+        same((0, 20), (p.returncode, result["e2e_us"]["count"]), f"idempotence={idempotence}: status, and end-to-end times")
+        same(bool(idempotence), result["produced"]["pooled_batches"] > 0, f"idempotence={idempotence}: a pool")
+
+
 def new_records(ctx, broker):
     for more in ("pool=0", "keys=1000", "key.bytes=8 topic.config=cleanup.policy=compact", "stamp=1"):
         run = Load(ctx, broker, f"produce compression=gzip records=5 {more}")
@@ -77,6 +93,7 @@ def new_records(ctx, broker):
 
 def run(ctx):
     broker = ctx.broker(CONFIG)
-    for test in (batches_repeat, json_of_any_size, each_record_has_its_time, rebuilt_batches_count_from_their_first_record, new_records):
+    tests = (batches_repeat, json_of_any_size, each_record_has_its_time, rebuilt_batches_count_from_their_first_record)
+    for test in (*tests, other_producers_do_not_count, new_records):
         ctx.results.run(f"bench_pool/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()
