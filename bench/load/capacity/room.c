@@ -58,26 +58,29 @@ int room_init(struct room *r, const struct target *first, const struct plan *pla
 static struct target share_of(const struct room *r, const struct target *now)
 {
     struct target t = *now;
+    double sharers = 1 + r->first.neighbours;
     if (r->first.free_bytes < 0 || now->free_bytes < 0) {
         double first = r->first.free_bytes < 0 ? ROOM_ASSUMED_FREE : r->first.dir_free_bytes;
-        double used = target_broker_bytes(now, r->written * r->bytes, r->written * r->partition_bytes);
-        t.free_bytes = t.dir_free_bytes = fmax(USABLE * first - used, 0);
+        double kept = r->written + r->deleted;
+        double used = target_broker_bytes(now, kept * r->bytes, kept * r->partition_bytes);
+        t.free_bytes = t.dir_free_bytes = fmax(USABLE * first / sharers - used, 0);
         return t;
     }
-    t.free_bytes = fmax(now->free_bytes - (1 - USABLE) * r->first.free_bytes, 0);
-    t.dir_free_bytes = fmax(now->dir_free_bytes - (1 - USABLE) * r->first.dir_free_bytes, 0);
+    t.free_bytes = fmax(now->free_bytes - (1 - USABLE) * r->first.free_bytes, 0) / sharers;
+    t.dir_free_bytes = fmax(now->dir_free_bytes - (1 - USABLE) * r->first.dir_free_bytes, 0) / sharers;
     return t;
 }
 
 double room_broker_bytes(const struct room *r)
 {
-    return USABLE * (r->first.free_bytes < 0 ? ROOM_ASSUMED_FREE : r->first.free_bytes);
+    return USABLE * (r->first.free_bytes < 0 ? ROOM_ASSUMED_FREE : r->first.free_bytes) /
+           (1 + r->first.neighbours);
 }
 
 double room_highest_rate(const struct room *r, double seconds)
 {
     struct room unused = *r;
-    unused.written = 0;
+    unused.written = unused.deleted = 0;
     struct target t = share_of(&unused, &r->first);
     return STEP_SHARE / seconds *
            fmin(t.free_bytes / target_broker_bytes(&t, r->bytes, r->partition_bytes),

@@ -1,4 +1,5 @@
-// Keeps a search from filling a cluster's disks: it may use half of the space that was free when it began. Pure; any thread.
+// Keeps a search from filling a cluster's disks: it may use half of the space that was free when it began. Brokers whose disks look
+// the same may be on one machine, so they divide that half. Pure; any thread.
 #ifndef SLUICE_BENCH_LOAD_CAPACITY_ROOM_H
 #define SLUICE_BENCH_LOAD_CAPACITY_ROOM_H
 
@@ -13,6 +14,7 @@ struct room {
     // What a rate of 1 adds in a second, at most: to all logs, and to one replica of the largest partition.
     double bytes, partition_bytes;
     double written; // as rate times seconds, since the topics were new
+    double deleted; // likewise, in deleted topics whose files may still exist
 };
 
 // `replay` may be NULL. It reads the plan's payload.file. 0, or -errno with `err`.

@@ -161,6 +161,7 @@ static void announce(const struct ramp *r, const struct search_rules *rules)
                  r->plan->compression ? " before compression" : "", rate, unit_name(r),
                  room_broker_bytes(room) / 1e9,
                  room->first.free_bytes < 0 ? "whose free space is unknown (DescribeLogDirs)"
+                 : room->first.neighbours   ? "so half of the free space if the brokers share a disk"
                                             : "half of the free space");
     }
 }
@@ -315,9 +316,25 @@ static int renew_topics(struct ramp *r)
     int status = compare_drop(r->session, 0);
     r->renewed = clock_s();
     for (uint32_t side = 0; side < r->result.sides_n && !status; side++) {
+        r->rooms[side].deleted += r->rooms[side].written;
         r->rooms[side].written = 0;
         status = compare_run_once(contender_of(r, side), contender_of(r, side)->plan, NULL);
     }
+    return status;
+}
+
+static bool is_freeing(const struct ramp *r)
+{
+    return r->renewed > 0 && clock_s() < r->renewed + FREEING_S;
+}
+
+static int check_room(struct ramp *r, struct target *now, bool *fits)
+{
+    const struct search_order *o = &r->order;
+    if (!is_freeing(r))
+        r->rooms[o->side].deleted = 0;
+    int status = inspect(r, o->side, now);
+    *fits = !status && room_fits(&r->rooms[o->side], now, o->rate, o->seconds);
     return status;
 }
 
@@ -327,19 +344,16 @@ static int make_room(struct ramp *r, bool *fits)
     const struct search_order *o = &r->order;
     const struct room *room = &r->rooms[o->side];
     struct target now;
-    int status = inspect(r, o->side, &now);
-    *fits = !status && room_fits(room, &now, o->rate, o->seconds);
+    int status = check_room(r, &now, fits);
     if (status || r->session->config->keep_topics || !r->plan->create)
         return status;
-    bool freeing = r->renewed > 0 && clock_s() < r->renewed + FREEING_S;
-    if (!*fits || (!freeing && room_is_half_used(room, &now)))
+    if (!*fits || (!is_freeing(r) && room_is_half_used(room, &now)))
         status = renew_topics(r);
     double until = clock_s() + fmin(FREEING_S, left_s(r) - o->seconds);
     for (bool first = true; !status && !*fits && (first || clock_s() < until) && !load_interrupted();
          first = false) {
         usleep(POLL_US);
-        status = inspect(r, o->side, &now);
-        *fits = !status && room_fits(room, &now, o->rate, o->seconds);
+        status = check_room(r, &now, fits);
     }
     return status;
 }

@@ -6,6 +6,7 @@
 #include "bench/load/load.h"
 #include "bench/load/recording/recording.h"
 #include "bench/load/run.h"
+#include "engine/base/must.h"
 #include "engine/base/kerr.h"
 #include "engine/client/admin.h"
 #include "engine/client/client.h"
@@ -53,6 +54,12 @@ static double least_known(double a, double b)
     return a < 0 || b < 0 ? fmax(a, b) : fmin(a, b);
 }
 
+static bool look_the_same(const log_dir *a, const log_dir *b, double tolerance)
+{
+    return a->total_bytes == b->total_bytes &&
+           fabs((double)a->usable_bytes - (double)b->usable_bytes) <= tolerance * (double)a->total_bytes;
+}
+
 // Directories on one file system each report all of it. Two disks that look the same count once too, which errs on the safe side.
 static void take_free_bytes(struct target *t, const log_dirs *response)
 {
@@ -61,15 +68,35 @@ static void take_free_bytes(struct target *t, const log_dirs *response)
         const log_dir *dir = &response->results[i];
         bool counts = !dir->error_code && dir->usable_bytes >= 0;
         for (int32_t k = 0; k < i; k++)
-            counts &= response->results[k].total_bytes != dir->total_bytes ||
-                      fabs((double)response->results[k].usable_bytes - (double)dir->usable_bytes) >
-                          (double)dir->total_bytes / 1000;
+            counts &= !look_the_same(dir, &response->results[k], 0.001);
         if (!counts)
             continue;
         sum = fmax(sum, 0) + (double)dir->usable_bytes;
         t->dir_free_bytes = least_known(t->dir_free_bytes, (double)dir->usable_bytes);
     }
     t->free_bytes = least_known(t->free_bytes, sum);
+}
+
+// Brokers are asked one after the other, so their figures for one file system differ more than those in one response.
+static bool share_a_disk(const log_dirs *a, const log_dirs *b)
+{
+    for (int32_t i = 0; i < a->results_n; i++)
+        for (int32_t k = 0; k < b->results_n; k++)
+            if (a->results[i].usable_bytes >= 0 && look_the_same(&a->results[i], &b->results[k], 0.05))
+                return true;
+    return false;
+}
+
+static uint32_t most_neighbours(const log_dirs *responses, uint32_t n)
+{
+    uint32_t most = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t others = 0;
+        for (uint32_t k = 0; k < n; k++)
+            others += k != i && share_a_disk(&responses[i], &responses[k]);
+        most = SL_MAX(most, others);
+    }
+    return most;
 }
 
 static int inspect(struct errand *e)
@@ -86,12 +113,14 @@ static int inspect(struct errand *e)
         .brokers = (uint32_t)SL_MAX(cluster.brokers_n, 1),
         .free_bytes = -1,
         .dir_free_bytes = -1};
+    log_dirs *dirs = must_array(&e->arena, e->target->brokers, sizeof(*dirs));
+    uint32_t n = 0;
     for (int32_t i = 0; i < cluster.brokers_n; i++) {
         struct client_to broker = {.route = CLIENT_NODE, .node = cluster.brokers[i].node_id};
-        log_dirs dirs;
-        if (!client_describe_log_dirs(e->client, broker, false, &dirs, &e->arena))
-            take_free_bytes(e->target, &dirs);
+        if (!client_describe_log_dirs(e->client, broker, false, &dirs[n], &e->arena))
+            take_free_bytes(e->target, &dirs[n++]);
     }
+    e->target->neighbours = most_neighbours(dirs, n);
     return 0;
 }
 

@@ -11,6 +11,7 @@ struct target {
     uint32_t brokers;
     // On the broker, and in the log directory, that has the fewest. Below 0: DescribeLogDirs does not say.
     double free_bytes, dir_free_bytes;
+    uint32_t neighbours; // the most other brokers that seem to have a log directory on the file system of one
 };
 
 // Changes nothing. 0, or -errno with `err`.

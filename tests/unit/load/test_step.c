@@ -7,6 +7,8 @@
 
 #include <string.h>
 
+#include <math.h>
+
 #include "bench/load/capacity/defaults.h"
 #include "bench/load/capacity/room.h"
 #include "bench/load/capacity/step.h"
@@ -95,6 +97,14 @@ static void half_of_the_free_space_stays_free(void **state)
     assert_true(room_fits(&r, &first, 5e5, 10));
     r.written = 5e6;
     assert_false(room_fits(&r, &first, 5e5, 10));
+    r.deleted = r.written;
+    r.written = 0;
+    assert_false(room_fits(&r, &first, 5e5, 10));
+    // Three brokers on one disk divide its half.
+    first = (struct target){.brokers = 3, .free_bytes = 100e9, .dir_free_bytes = 100e9, .neighbours = 2};
+    assert_int_equal(room_init(&r, &first, p, NULL, err, sizeof(err)), 0);
+    assert_true(fabs(3 * room_highest_rate(&r, 10) - rate) < 1 && 3 * room_broker_bytes(&r) < 50.1e9);
+    assert_true(room_fits(&r, &first, rate / 3, 10) && !room_fits(&r, &first, rate / 2, 10));
     plan_free(p);
 }
 
