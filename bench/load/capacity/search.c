@@ -344,12 +344,11 @@ void search_stop(struct search *s, uint32_t side, enum capacity_limit why)
 }
 
 // ---- the result -----------------------------------------------------------------------------------------------------
-// A warm-up that did not overload the side shows no limit, so the later steps can only give a lower bound.
-static void raise_unbounded(struct capacity_side *r, bool overloaded)
+// The warm-up may not have overloaded the side, or the side was still cold. A later step that carried more gives a lower bound.
+static void raise_unbounded(struct capacity_side *r)
 {
     for (const struct capacity_step *step = r->steps; step < r->steps + r->steps_n; step++) {
-        bool counts = overloaded ? step == r->typical : step->phase != CAPACITY_WARM && kept_up(step);
-        if (!counts || step->offered <= r->unbounded_rate)
+        if (step->phase == CAPACITY_WARM || !kept_up(step) || step->offered <= r->unbounded_rate)
             continue;
         r->unbounded = step;
         r->unbounded_rate = step->offered;
@@ -374,7 +373,7 @@ void search_finish(struct search *s)
     const struct capacity_side *a = &c->sides[0], *b = &c->sides[1];
     for (uint32_t side = 0; side < c->sides_n; side++) {
         search_stop(s, side, CAPACITY_STOPPED);
-        raise_unbounded(&c->sides[side], s->rules.overloads);
+        raise_unbounded(&c->sides[side]);
     }
     bool a_exact = a->limit == CAPACITY_CLUSTER, b_exact = b->limit == CAPACITY_CLUSTER;
     if (a->rate <= 0 || b->rate <= 0 || (!a_exact && !b_exact))

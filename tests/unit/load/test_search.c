@@ -298,6 +298,9 @@ static void it_ends_in_time_whatever_the_clusters_do(void **state)
             for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++)
                 held += step->phase == CAPACITY_CONFIRM && step->offered == s->rate && !step->failure;
             assert_int_equal(held, s->rate > 0 ? c->rounds : 0);
+            for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++)
+                assert_true(step->phase == CAPACITY_WARM || step->failure ||
+                            s->unbounded_rate >= step->offered);
             assert_true(s->unbounded_rate >= s->rate && (s->rate > 0 || !c->ratio));
         }
     }
