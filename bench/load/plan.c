@@ -351,6 +351,7 @@ int plan_set(struct plan *p, const char *key, const char *value, char *err, size
         return no_such_key(key, err, cap);
     void *at = (char *)p + k->at;
     p->given[k - KEYS] = true;
+    p->of_workload[k - KEYS] = false;
     p->builtin_batch &= at != &p->batch_bytes;
     if (at == &p->require && p->require)
         return add_bounds(p, value, err, cap);
@@ -434,6 +435,8 @@ int plan_set_mode(struct plan *p, const char *mode, char *err, size_t cap)
             char key[32];
             const char *pair = MODES[i].pairs[k], *value = strchr(pair, '=') + 1;
             snprintf(key, sizeof(key), "%.*s", (int)(value - 1 - pair), pair);
+            if (!ramp && p->of_workload[key_find(key) - KEYS])
+                SL_ASSERT(plan_set(p, key, value, err, cap) == 0);
             plan_default(p, key, value);
         }
         p->ramp |= ramp;
@@ -487,12 +490,15 @@ int plan_load(struct plan *p, const char *path, char *err, size_t cap)
                      "--list-workloads, and add your key=value",
                      path);
     p->from_workload |= !rc;
+    const struct plan before = *p;
     for (char *rest = text.data, *line; !rc && (line = strsep(&rest, "\n"));) {
         number++;
         rc = load_line(p, line, why, sizeof(why));
         if (rc)
             snprintf(err, cap, "%s:%d: %s", path, number, why);
     }
+    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++)
+        p->of_workload[i] = before.of_workload[i] || (p->given[i] && !before.given[i]);
     p->builtin_batch |= builtin && strstr(builtin, "\nbatch.bytes");
     sbuf_free(&text);
     return rc;

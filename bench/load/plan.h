@@ -51,9 +51,10 @@ struct plan {
     uint64_t groups_tag; // if not 0, in the names of the committers' groups, which are then ours to delete
     bool ramp;           // it has that mode, perhaps beside another
     bool from_workload;
-    bool builtin_batch;        // batch.bytes is a built-in workload's, and not the user's
-    bool recorded;             // it replays a recording
-    bool given[PLAN_KEYS_MAX]; // by the key's place in the table
+    bool builtin_batch;              // batch.bytes is a built-in workload's, and not the user's
+    bool recorded;                   // it replays a recording
+    bool given[PLAN_KEYS_MAX];       // by the key's place in the table
+    bool of_workload[PLAN_KEYS_MAX]; // likewise; a later mode overrides such a value
 };
 
 // The files of bench/workloads, built in. A NULL name ends the list.

@@ -59,6 +59,12 @@ static void modes(void **state)
     assert_int_equal(plan_check(p, err, sizeof(err)), 0);
     assert_int_equal(plan_set_mode(p, "fast", err, sizeof(err)), -EINVAL);
     assert_non_null(strstr(err, "produce, consume, e2e, mixed, commit, txn, ramp"));
+    // A mode overrides a workload before it, but no key of the command line.
+    assert_int_equal(plan_load(p, "paced-10k", err, sizeof(err)), 0);
+    assert_true(plan_given(p, "duration.s") && p->duration_s > 0);
+    assert_int_equal(plan_set_pair(p, "consumers=7", err, sizeof(err)), 0);
+    assert_int_equal(plan_set_mode(p, "consume", err, sizeof(err)), 0);
+    assert_true(p->duration_s == 0 && p->consumers == 7);
     plan_free(p);
 }
 
