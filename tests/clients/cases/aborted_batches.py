@@ -15,25 +15,34 @@ LOST = 3  # batches of one record
 
 
 class LossyRelay(Relay):
-    """Until the first EndTxn it drops the response to each Produce. From the LOST-th on that breaks the connection, and sets `lost`."""
+    """Until the first EndTxn it drops the response to each Produce. The LOST-th breaks the connection.
+
+    librdkafka's abort hangs if a batch in flight fails during it. So `lost` is set when the client connects again, and has therefore
+    taken its batches back. That connection waits for the EndTxn, so that they are not sent again.
+    """
 
     def __init__(self, port, to):
         self.lost, self.doomed, self.dropped = threading.Event(), set(), 0
+        self.ended = threading.Event()
         super().__init__(port, to)
 
     def copy(self, source, target, requests):
+        if requests and self.dropped >= LOST:
+            self.lost.set()
+            self.ended.wait(PATIENCE)
         with contextlib.suppress(OSError):
             while len(size := source.recv(4, socket.MSG_WAITALL)) == 4:
                 frame = source.recv(struct.unpack(">i", size)[0], socket.MSG_WAITALL)
                 if requests:
                     self.apis.add(api := int.from_bytes(frame[:2], "big"))
-                    if api == wire.PRODUCE and END_TXN not in self.apis:
+                    if api == END_TXN:
+                        self.ended.set()
+                    if api == wire.PRODUCE and not self.ended.is_set():
                         self.doomed.add((target, frame[4:8]))
                 elif (source, frame[:4]) in self.doomed:
                     self.dropped += 1
                     if self.dropped < LOST:
                         continue
-                    self.lost.set()
                     break
                 target.sendall(size + frame)
         for end in (source, target):
