@@ -275,12 +275,19 @@ static void t_free_life(struct broker *b)
     b->in_flight = 0;
 }
 
+// The store needs the I/O, which ends before the shard is freed. So the shard's segments must not report to it any more.
+static void t_close_store(struct broker *b)
+{
+    shard_env(b->s)->store = NULL;
+    store_close(b->store);
+}
+
 void t_crash(struct broker *b, bool power)
 {
     if (!b->w) {
         for (int i = 0; i < 3; i++) // what readers gave back comes home: a pool is not freed under them
             reactor_turn(b->r, 0);
-        store_close(b->store); // the lock goes with the process
+        t_close_store(b); // the lock goes with the process
         t_free_life(b);
         return;
     }
@@ -301,7 +308,7 @@ bool t_stopped(void *arg)
 static void t_end_clean(struct broker *b)
 {
     b->rc = shards_end_life(b->store, &b->s, 1, NULL, 1);
-    store_close(b->store);
+    t_close_store(b);
 }
 
 int t_stop(struct broker *b)
