@@ -103,13 +103,14 @@ class Consumer:
 class Site(Cluster):
     """Three nodes. The clients and the replication use TLS, and only the test's own requests do not."""
 
-    def __init__(self, ctx, kind):
+    def __init__(self, ctx, kind, binary=None):
         self.ca = Authority(ctx.tmp / "certificates")
         self.ca.issue("node")
         super().__init__(ctx, CONFIG | stores(self.ca.dir, "node"))
         self.tls_ports = [free_port() for _ in range(3)]
         for port in self.tls_ports:
             node = self.add(BOTH, kind)
+            node.binary = binary or node.binary
             both = f"PLAINTEXT://{node.bootstrap},TLS://{node.host}:{port}"
             node.config |= {"listeners": f"{both},CONTROLLER://{node.host}:{node.controller_port}", "advertised.listeners": both}
         self.start()
@@ -179,9 +180,9 @@ def usual_clients(ctx):
     return [client for client in writers.available(ctx) + more if client != "kafkajs"] if ctx.long else SAMPLE
 
 
-def rounds(ctx, kind, clients):
+def rounds(ctx, kind, clients, binary=None):
     """Yields a Counter of (client, work, pace, state) for each round, without an end. The state `all` has the totals."""
-    c = Site(ctx, kind)
+    c = Site(ctx, kind, binary)
     try:
         for seed in itertools.count(int(os.environ.get("SLUICE_TEST_SEED", "1"))):
             draw = random.Random(seed)
@@ -202,14 +203,20 @@ def failures(counts, *kind):
 
 
 def on_sluice(ctx, clients):
-    """A busy machine makes a busy producer pause. So a FRAGILE kind gets up to three rounds for one in which at most one of them fails."""
-    total, unproven = collections.Counter(), set(FRAGILE)
-    with contextlib.closing(rounds(ctx, "sluice", clients)) as each:
-        for done, counts in enumerate(each, 1):
-            total += counts
-            unproven = {kind for kind in unproven if failures(counts, *kind, "busy") > 1}
-            if done >= max(restarts(ctx), 3 if unproven else 1):
-                break
+    """A busy machine makes a busy producer pause. So a FRAGILE kind needs only one round in which at most one of them fails.
+
+    Sanitized brokers hold producers up for longer than the 2 s of a redirection. So up to three further rounds use the release build.
+    """
+    total, unproven, done = collections.Counter(), set(FRAGILE), 0
+    for binary, most in ((None, restarts(ctx)), (ctx.unsanitized("sluiced"), 3)):
+        if binary and not unproven:
+            break
+        with contextlib.closing(rounds(ctx, "sluice", clients, binary)) as each:
+            for counts in itertools.islice(each, most):
+                total, done = total + counts, done + 1
+                unproven = {kind for kind in unproven if failures(counts, *kind, "busy") > 1}
+                if binary and not unproven:
+                    break
     show(ctx, {"Sluice": total})
     same([], sorted(unproven), "busy producers of which several hang or fail in every round")
     same([], [key for key in total if key[3] != "all" and not has_bug(*key)], "clients that hang or fail without a known bug")
