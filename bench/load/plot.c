@@ -296,11 +296,12 @@ void plot_finish(struct plot *p, struct sbuf *out)
     draw_axis(&c, &c.x);
     draw_axis(&c, &c.y);
     sbuf_printf(out, "<text x=\"%d\" y=\"%d\">%s</text>\n", (LEFT + RIGHT) / 2, HEIGHT - 5, p->x_title);
-    if (p->bound > 0)
+    if (p->bound >
+        0) // The label is below the line's right end, where points are rare: the highest rates fail.
         sbuf_printf(
             out,
             "<g class=\"bound\"><path d=\"M%d %.1fH%d\"/><text x=\"%d\" y=\"%.1f\">bound: %g</text></g>\n",
-            LEFT, pixel(&c.y, p->bound), RIGHT, LEFT + 5, pixel(&c.y, p->bound) - 4, p->bound);
+            LEFT, pixel(&c.y, p->bound), RIGHT, RIGHT - 5, pixel(&c.y, p->bound) + 14, p->bound);
     draw_events(&c, p);
     draw_results(&c, p);
     draw_values(&c, p);

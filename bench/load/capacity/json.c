@@ -68,6 +68,7 @@ static void side_json(const struct capacity_side *side, const char *name, struct
     json_put_bool(out, "unbounded_at_least", side->unbounded_at_least);
     json_put_bool(out, "steady", side->steady);
     json_put_uint(out, "lowered", side->lowered);
+    json_put_bool(out, "hurried", side->hurried);
     step_json(side->typical, "typical", out);
     step_json(side->failed, "failed", out);
     step_json(side->unbounded, "unbounded", out);

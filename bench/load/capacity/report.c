@@ -106,20 +106,45 @@ static void sustained_cell(const struct capacity *k, const struct capacity_side 
         sbuf_puts(out, is_lower_bound(s) ? "unknown" : "none");
 }
 
+static void rounds_cell(const struct capacity *k, const struct capacity_side *s, struct sbuf *out)
+{
+    if (s->rounds_run)
+        sbuf_printf(out, "%u of %u", s->rounds_held, s->rounds_run);
+}
+
+// The step whose figures and cost the first page has, or NULL. Without a confirmed rate it is the last step that held, or else the
+// one that shows the rate without a bound.
+static const struct capacity_step *shown_step(const struct capacity_side *s)
+{
+    for (uint32_t i = s->steps_n; i-- && !s->typical;)
+        if (s->steps[i].phase != CAPACITY_WARM && s->steps[i].failure == CAPACITY_SUSTAINED)
+            return &s->steps[i];
+    return s->typical ? s->typical : s->unbounded;
+}
+
+static void shown_rate_cell(const struct capacity *k, const struct capacity_side *s, struct sbuf *out)
+{
+    const struct capacity_step *step = shown_step(s);
+    if (step)
+        put_rate(k, step->failure == CAPACITY_SUSTAINED ? step->offered : s->unbounded_rate, false, out);
+}
+
 static void throughput_cell(const struct capacity *k, const struct capacity_side *s, struct sbuf *out)
 {
-    if (!s->typical || s->typical->mb_per_s <= 0)
+    const struct capacity_step *step = shown_step(s);
+    if (!step || step->mb_per_s <= 0)
         return;
-    sbuf_printf(out, "%s MB/s", words_figure(s->typical->mb_per_s).text);
+    sbuf_printf(out, "%s MB/s", words_figure(step->mb_per_s).text);
     if (k->plan->compression && k->unit != CAPACITY_SCALE)
-        sbuf_printf(out, ", %s compressed", words_figure(s->typical->wire_mb_per_s).text);
+        sbuf_printf(out, ", %s compressed", words_figure(step->wire_mb_per_s).text);
 }
 
 static void latency_cell(const struct capacity *k, const struct capacity_side *s, struct sbuf *out)
 {
-    if (s->typical)
-        sbuf_printf(out, "p50 %s, p99 %s ms", words_figure(s->typical->p50_ms).text,
-                    words_figure(s->typical->p99_ms).text);
+    const struct capacity_step *step = shown_step(s);
+    if (step)
+        sbuf_printf(out, "p50 %s, p99 %s ms", words_figure(step->p50_ms).text,
+                    words_figure(step->p99_ms).text);
 }
 
 static const char *const FAILURES[] = {[CAPACITY_SUSTAINED] = "sustained",
@@ -181,12 +206,12 @@ static void usage_rows(const struct compare_rows *r)
     struct compare_batches batches[2] = {0};
     struct cost costs[2] = {0};
     for (uint32_t side = 0; side < k->sides_n; side++) {
-        const struct capacity_step *step = k->sides[side].typical;
+        const struct capacity_step *step = shown_step(&k->sides[side]);
         if (step) {
             batches[side] = (struct compare_batches){1, step->batch_records, step->batch_bytes, step->pooled};
             costs[side] = step->cost;
         } else if (k->sides[side].steps_n && k->sides[side].steps[0].cost.state != COST_NOT_ASKED) {
-            costs[side] = (struct cost){.state = COST_UNKNOWN, .why = "no rate was confirmed"};
+            costs[side] = (struct cost){.state = COST_UNKNOWN, .why = "the search ended in the warm-up"};
         }
     }
     front_usage_rows(r, batches, costs, true);
@@ -197,11 +222,16 @@ void capacity_table_rows(const struct compare_rows *r)
     const struct capacity *k = r->c->capacity;
     emit_row(r, "sustained rate", sustained_cell);
     emit_row(r, "limited by", limit_cell);
+    emit_row(r, "rounds that held", rounds_cell);
     emit_row(r, "rate without a bound", unbounded_cell);
     front_guarantee_rows(r);
-    if (k->sides[0].typical || k->sides[1].typical)
+    if (k->sides[0].typical && k->sides[k->sides_n - 1].typical) {
         compare_emit(r, COMPARE_SECTION,
                      k->sides_n == 1 ? "At the sustained rate" : "At each side's sustained rate", "", "");
+    } else if (shown_step(&k->sides[0]) || shown_step(&k->sides[1])) {
+        compare_emit(r, COMPARE_SECTION, "In one step, which confirms no rate", "", "");
+        emit_row(r, "rate", shown_rate_cell);
+    }
     emit_row(r, "throughput", throughput_cell);
     emit_row(r, k->end_to_end ? "end-to-end latency" : "latency", latency_cell);
     usage_rows(r);
@@ -210,7 +240,7 @@ void capacity_table_rows(const struct compare_rows *r)
 }
 
 // ---- notes ----------------------------------------------------------------------------------------------------------
-enum doubt { BY_GENERATOR, BY_DISK, BY_TIME, THROTTLED, UNSTEADY, DOUBTS };
+enum doubt { BY_GENERATOR, BY_DISK, BY_TIME, HURRIED, THROTTLED, UNSTEADY, DOUBTS };
 
 static bool has_doubt(const struct capacity_side *s, enum doubt doubt)
 {
@@ -220,6 +250,7 @@ static bool has_doubt(const struct capacity_side *s, enum doubt doubt)
     const bool has[DOUBTS] = {[BY_GENERATOR] = s->limit == CAPACITY_GENERATOR,
                               [BY_DISK] = s->limit == CAPACITY_DISK,
                               [BY_TIME] = s->limit == CAPACITY_TIME,
+                              [HURRIED] = s->hurried && s->rate > 0,
                               [THROTTLED] = throttled,
                               [UNSTEADY] = s->steps_n && !s->steady && s->limit != CAPACITY_STOPPED};
     return has[doubt];
@@ -231,6 +262,8 @@ void capacity_warning_rows(const struct compare_rows *r)
         [BY_GENERATOR] = "the generator was the limit. Give it more threads, or a machine of its own",
         [BY_DISK] = "the disks had no room for the next step. Free some space, or lower ramp.step.s",
         [BY_TIME] = "the search ran out of time. Raise ramp.limit.s",
+        [HURRIED] = ("rounds failed until the time was short, so the rate is rough, and rounds that held at "
+                     "higher rates count for it. Raise ramp.limit.s"),
         [THROTTLED] = "a quota throttled the load, so the rate may be the quota's",
         [UNSTEADY] = "the speed was not yet steady after the warm-up. Raise --warm"};
     const struct capacity *k = r->c->capacity;
@@ -264,8 +297,9 @@ void capacity_detail_rows(const struct compare_rows *r)
     sbuf_printf(&text, "The search took %.0f s, in steps of %g s.\n", k->seconds, k->step_s);
     for (uint32_t side = 0; side < k->sides_n; side++)
         if (k->sides[side].lowered)
-            sbuf_printf(&text, "On %s, %s failed, and each failure lowered the rate by a tenth.\n",
-                        front_letter(r->c, side), words_count(k->sides[side].lowered, "confirmation").text);
+            sbuf_printf(&text, "On %s, %s failed, and each failure lowered the rate by a tenth%s.\n",
+                        front_letter(r->c, side), words_count(k->sides[side].lowered, "confirmation").text,
+                        k->sides[side].hurried ? ", or by a fifth once the time was short" : "");
     compare_emit_lines(r, COMPARE_NOTE, &text);
     sbuf_free(&text);
     for (uint32_t side = 0; side < k->sides_n; side++)

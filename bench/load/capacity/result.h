@@ -62,13 +62,15 @@ struct capacity_side {
     double unconfirmed; // if it ended early: its best estimate of the rate, or 0
     enum capacity_limit limit;
     // These point into `steps`, or are NULL.
-    const struct capacity_step *typical;   // of the rounds that confirmed `rate`, the one with the median p99
+    const struct capacity_step *typical;   // of the rounds that held at `rate`, the one with the median p99
     const struct capacity_step *failed;    // the last failure at the lowest rate that was too much
     const struct capacity_step *unbounded; // the step that shows `unbounded_rate`
     double unbounded_rate;   // acknowledged and read, whatever the latency; at least `rate`; 0: not measured
     bool unbounded_at_least; // the generator or ramp.to was its limit
     bool steady;             // its speed had stopped rising when the warm-up ended
     uint32_t lowered;        // confirmations that failed
+    uint32_t rounds_run, rounds_held; // in all confirmations together
+    bool hurried; // a confirmation failed when the time was short, so rounds at higher rates count for `rate`
 };
 
 // How the true ratio relates to the stated one.

@@ -8,10 +8,11 @@ static const double RELENT =
     3; // but it offers at most so many times less than before, because a cold side carries next to nothing
 static const double WARM_SHARE = 0.33; // of the time limit
 static const double FIRST_SHARE = 0.7; // of what the warm-up carried
-static const double STRIDE_MAX = 4, LOWER = 0.9;
+static const double STRIDE_MAX = 4;
+static const double LOWER = 0.9, LOWER_HURRIED = 0.8; // after a failed confirmation
 static const double MARGIN = 1.1; // by which a winner's rate exceeds every rate that the other side has held
 enum { STEADY_STEPS = 3, COARSE_GRID = 24 };
-enum { ATTEMPTS_RESERVED = 2 }; // confirmations of each side, for which the search leaves time
+enum { ATTEMPTS_RESERVED = 3 }; // confirmations of each side, for which the search leaves time
 
 void search_init(struct search *s, const struct search_rules *rules, struct capacity *result)
 {
@@ -221,44 +222,7 @@ static void add_to_search(struct search *s, uint32_t side, const struct capacity
     choose_rate(s, side);
 }
 
-// ---- the confirmation -----------------------------------------------------------------------------------------------
-static double p99_of(const struct capacity_step *step)
-{
-    return step->p99_ms;
-}
-
-static void confirm(struct search *s, uint32_t side)
-{
-    struct capacity_side *r = &s->result->sides[side];
-    const struct capacity_step *rounds[CAPACITY_STEPS_MAX];
-    uint32_t n = 0;
-    for (uint32_t i = r->steps_n; n < s->result->rounds; i--)
-        if (r->steps[i - 1].failure == CAPACITY_SUSTAINED)
-            rounds[n++] = &r->steps[i - 1];
-    r->typical = median(rounds, n, p99_of);
-    r->rate = s->sides[side].rate;
-    s->sides[side].done = true;
-}
-
-// One failed round is repeated, and a second fails the confirmation.
-static void add_to_confirmation(struct search *s, uint32_t side, const struct capacity_step *step)
-{
-    struct search_side *k = &s->sides[side];
-    if (step->failure == CAPACITY_SUSTAINED) {
-        if (++k->held == s->result->rounds)
-            confirm(s, side);
-        return;
-    }
-    k->failures[step->generator]++;
-    if (k->failures[0] + k->failures[1] < 2)
-        return;
-    double lower = rounded(s, LOWER * k->rate);
-    s->result->sides[side].lowered++;
-    add_ceiling(k, step, k->failures[1] > 0);
-    begin_confirmation(s, side, lower >= s->rules.lowest ? lower : 0, ceiling_of(k)->limit);
-}
-
-// ---- turns and time -------------------------------------------------------------------------------------------------
+// ---- time -----------------------------------------------------------------------------------------------------------
 static double length_s(const struct search *s, enum capacity_phase phase)
 {
     return phase == CAPACITY_WARM     ? s->rules.warm_s
@@ -271,22 +235,68 @@ static double expected_s(const struct search *s, uint32_t side, enum capacity_ph
     return length_s(s, phase) + s->sides[side].overhead_s / SL_MAX(s->result->sides[side].steps_n, 1U);
 }
 
-static bool must_confirm_now(const struct search *s, uint32_t side, double now)
+// Whether the time after `now` is less than the reserve for the confirmations of the unfinished sides.
+static bool is_time_short(const struct search *s, double now)
 {
-    double needed = expected_s(s, side, CAPACITY_SEARCH);
-    for (uint32_t i = 0; i < 2; i++)
-        if (!s->sides[i].done)
-            needed += ATTEMPTS_RESERVED * s->result->rounds * expected_s(s, i, CAPACITY_CONFIRM);
-    return s->sides[side].good > 0 && now + needed > s->rules.limit_s;
+    for (uint32_t side = 0; side < 2; side++)
+        if (!s->sides[side].done)
+            now += ATTEMPTS_RESERVED * s->result->rounds * expected_s(s, side, CAPACITY_CONFIRM);
+    return now > s->rules.limit_s;
 }
 
+// ---- the confirmation -----------------------------------------------------------------------------------------------
+static double p99_of(const struct capacity_step *step)
+{
+    return step->p99_ms;
+}
+
+static void confirm(struct search *s, uint32_t side)
+{
+    struct capacity_side *r = &s->result->sides[side];
+    const struct capacity_step *rounds[CAPACITY_STEPS_MAX];
+    uint32_t n = 0;
+    for (const struct capacity_step *step = r->steps; step < r->steps + r->steps_n; step++)
+        if (step->phase == CAPACITY_CONFIRM && !step->failure && step->offered == s->sides[side].rate)
+            rounds[n++] = step;
+    r->typical = median(rounds, n, p99_of);
+    r->rate = s->sides[side].rate;
+    s->sides[side].done = true;
+}
+
+// One failed round is repeated, and a second fails the confirmation. Where steps often stall, beginning again and again would use up
+// the time without a result. So when the time is short, the rounds that held at higher rates count, except as the last round.
+static void add_to_confirmation(struct search *s, uint32_t side, const struct capacity_step *step, double now)
+{
+    struct search_side *k = &s->sides[side];
+    struct capacity_side *r = &s->result->sides[side];
+    r->rounds_run++;
+    if (step->failure == CAPACITY_SUSTAINED) {
+        r->rounds_held++;
+        if (++k->held == s->result->rounds)
+            confirm(s, side);
+        return;
+    }
+    k->failures[step->generator]++;
+    if (k->failures[0] + k->failures[1] < 2)
+        return;
+    r->hurried |= is_time_short(s, now);
+    double lower = rounded(s, (r->hurried ? LOWER_HURRIED : LOWER) * k->rate);
+    r->lowered++;
+    add_ceiling(k, step, k->failures[1] > 0);
+    begin_confirmation(s, side, lower >= s->rules.lowest ? lower : 0, ceiling_of(k)->limit);
+    if (r->hurried)
+        k->held = SL_MIN(r->rounds_held, s->result->rounds - 1);
+}
+
+// ---- turns ----------------------------------------------------------------------------------------------------------
 // Moves a side on to its next phase, or ends it, if the time has come.
 static void review(struct search *s, uint32_t side, double now)
 {
     struct search_side *k = &s->sides[side];
     if (!k->done && k->phase == CAPACITY_WARM && is_warm(s, side, now))
         begin_search(s, side);
-    if (!k->done && k->phase == CAPACITY_SEARCH && must_confirm_now(s, side, now)) {
+    if (!k->done && k->phase == CAPACITY_SEARCH && k->good > 0 &&
+        is_time_short(s, now + expected_s(s, side, CAPACITY_SEARCH))) {
         const struct search_ceiling *top = ceiling_of(k);
         bool close = top && LOWER * top->step->offered <= k->good;
         begin_confirmation(s, side, k->good, close ? top->limit : CAPACITY_TIME);
@@ -330,7 +340,7 @@ void search_add(struct search *s, double now, struct capacity_step step)
     if (step.phase == CAPACITY_SEARCH)
         add_to_search(s, side, &r->steps[r->steps_n - 1]);
     else if (step.phase == CAPACITY_CONFIRM)
-        add_to_confirmation(s, side, &r->steps[r->steps_n - 1]);
+        add_to_confirmation(s, side, &r->steps[r->steps_n - 1], now);
 }
 
 void search_stop(struct search *s, uint32_t side, enum capacity_limit why)

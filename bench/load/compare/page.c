@@ -40,7 +40,7 @@ static const char HEAD[] =
     ".key.a:before{border-top:2px solid}.key.b:before{border-top:2px dashed}\n"
     "svg{display:block;overflow:visible;font-size:13px}text{fill:var(--dim);text-anchor:middle}\n"
     ".y{text-anchor:end}path{fill:none;stroke:var(--line)}\n"
-    ".bound path{stroke:CanvasText}.bound text{text-anchor:start;fill:CanvasText}\n"
+    ".bound path{stroke:CanvasText}.bound text{text-anchor:end;fill:CanvasText}\n"
     ".event path{stroke:CanvasText;stroke-dasharray:2 3}.event text{fill:CanvasText;font-weight:700}\n"
     "polyline{fill:none;stroke:currentColor;stroke-width:1.8;stroke-linejoin:round}\n"
     ".b polyline,.b polygon{stroke-dasharray:6 4}.letter{fill:currentColor;font-weight:700}\n"

@@ -183,6 +183,32 @@ static void without_a_rate_there_is_no_ratio(void **state)
     assert_null(strstr(rendered(compare_html), "<svg"));
 }
 
+static void a_side_without_a_rate_has_its_cost(void **state)
+{
+    set_search(0, 0, 0);
+    struct capacity_side *a = &search.sides[0], *b = &search.sides[1];
+    struct cost cost = {COST_KNOWN, .has = {[COST_CORES] = true}, .figures = {[COST_CORES] = 0.75}};
+    a->limit = CAPACITY_TIME;
+    add_step(0, CAPACITY_CONFIRM, 700, 20)->cost = cost;
+    add_step(0, CAPACITY_CONFIRM, 700, 90);
+    cost.figures[COST_CORES] = 0.25;
+    b->steps[0].cost = cost;
+    b->unbounded = b->steps;
+    b->unbounded_rate = 900;
+    has(rendered(compare_text), "In one step, which confirms no rate\nrate 700 records/s 900 records/s\n");
+    has(rendered(compare_text), "broker cores 0.75 0.25\n");
+}
+
+static void a_hurried_confirmation_is_named(void **state)
+{
+    set_search(1000, 9000, 'B');
+    search.sides[0].hurried = true;
+    search.sides[0].rounds_held = 3;
+    search.sides[0].rounds_run = 11;
+    has(first_sheet(), "Warning: on A, rounds failed until the time was short");
+    has(first_sheet(), "3 of 11");
+}
+
 static void twins_are_told_apart(void **state)
 {
     set_search(1050, 1000, 0);
@@ -384,6 +410,8 @@ int main(void)
         cmocka_unit_test(a_winner_has_a_ratio),
         cmocka_unit_test(lower_bounds),
         cmocka_unit_test(without_a_rate_there_is_no_ratio),
+        cmocka_unit_test(a_side_without_a_rate_has_its_cost),
+        cmocka_unit_test(a_hurried_confirmation_is_named),
         cmocka_unit_test(twins_are_told_apart),
         cmocka_unit_test(a_quota_is_not_called_noise),
         cmocka_unit_test(one_cluster_in_each_unit),

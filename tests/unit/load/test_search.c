@@ -206,6 +206,24 @@ static void noise_neither_hides_a_difference_nor_moves_a_limit(void **state)
     assert_true(near >= 0.75 * SEEDS && fair >= 0.95 * SEEDS && named >= 0.97 * SEEDS);
 }
 
+// As on a small virtual machine: a JVM's p99 hovers around the bound over a wide range of rates, and the disk stalls at any rate.
+static void a_noisy_machine_still_gives_a_result(void **state)
+{
+    uint32_t ratios = 0, named = 0, wrong = 0;
+    for (uint64_t seed = 0; seed < 1000; seed++) {
+        struct model a = {.limit = 6000, .throughput = 16, .noise = 0.6, .stalls = 0.15, .cold_s = 50};
+        struct model b = {.limit = 75000, .throughput = 3, .noise = 0.1, .stalls = 0.35};
+        a.overhead_s = b.overhead_s = 1.5;
+        begin(seed, 2, a, b);
+        const struct capacity *c = search();
+        ratios += c->ratio > 0;
+        named += c->winner == 'B';
+        wrong += c->winner == 'A';
+    }
+    print_message("%u ratios, %u winners and %u wrong ones\n", ratios, named, wrong);
+    assert_true(ratios >= 950 && named >= 900 && wrong <= 2);
+}
+
 static void a_cold_side_is_warmed(void **state)
 {
     for (uint64_t seed = 0; seed < SEEDS; seed++) {
@@ -279,7 +297,7 @@ static void without_a_sustained_rate_there_is_no_ratio(void **state)
     assert_true(c->ratio_is == CAPACITY_NO_RATIO && !c->winner);
 }
 
-// A rate counts only after all of its rounds, however the time went.
+// A rate counts only after all of its rounds, however the time went. Rounds at higher rates count only if the result says so.
 static void it_ends_in_time_whatever_the_clusters_do(void **state)
 {
     for (uint64_t seed = 0; seed < 3000; seed++) {
@@ -294,10 +312,15 @@ static void it_ends_in_time_whatever_the_clusters_do(void **state)
         const struct capacity *c = search();
         assert_true(t.now <= 900 + 1e-6 || isinf(t.rules.limit_s));
         for (const struct capacity_side *s = c->sides; s < c->sides + c->sides_n; s++) {
-            uint32_t held = 0;
-            for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++)
+            uint32_t held = 0, above = 0;
+            for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++) {
                 held += step->phase == CAPACITY_CONFIRM && step->offered == s->rate && !step->failure;
-            assert_int_equal(held, s->rate > 0 ? c->rounds : 0);
+                above += step->phase == CAPACITY_CONFIRM && step->offered > s->rate && !step->failure;
+            }
+            if (s->hurried && s->rate > 0)
+                assert_true(held >= 1 && held + above >= c->rounds && !isinf(t.rules.limit_s));
+            else
+                assert_int_equal(held, s->rate > 0 ? c->rounds : 0);
             for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++)
                 assert_true(step->phase == CAPACITY_WARM || step->failure ||
                             s->unbounded_rate >= step->offered);
@@ -341,6 +364,7 @@ int main(void)
         cmocka_unit_test(one_stall_anywhere_changes_nothing),
         cmocka_unit_test(twins_have_no_winner),
         cmocka_unit_test(noise_neither_hides_a_difference_nor_moves_a_limit),
+        cmocka_unit_test(a_noisy_machine_still_gives_a_result),
         cmocka_unit_test(a_cold_side_is_warmed),
         cmocka_unit_test(a_first_step_without_throughput_does_not_starve_the_warm_up),
         cmocka_unit_test(a_failed_confirmation_lowers_by_a_tenth),
