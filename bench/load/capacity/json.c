@@ -119,6 +119,7 @@ void capacity_json(const struct capacity *c, struct sbuf *out)
     json_put_real(out, "step_s", c->step_s, 6);
     json_put_real(out, "round_s", c->round_s, 6);
     json_put_fixed(out, "seconds", c->seconds, 1);
+    json_put_uint(out, "renewals", c->renewals);
     positive_or_null(out, "ratio", c->ratio);
     json_put_text(out, "ratio_is", RATIOS[c->ratio_is]);
     json_put_text(out, "winner", c->winner == 'A' ? "a" : c->winner == 'B' ? "b" : NULL);

@@ -274,6 +274,9 @@ void capacity_warning_rows(const struct compare_rows *r)
             sbuf_printf(&text, "Warning: on %s, %s.\n", a && b ? "A and B" : front_letter(r->c, b),
                         TEXTS[doubt]);
     }
+    if (k->renewals)
+        sbuf_puts(&text, "Warning: the search deleted its topics to make room, which can slow a broker for "
+                         "minutes. Free some disk space.\n");
     compare_emit_lines(r, COMPARE_WARNING, &text);
     sbuf_free(&text);
 }

@@ -89,6 +89,7 @@ struct capacity {
         end_to_end; // the bound applies until a consumer has a record, and not only until its acknowledgement
     uint32_t rounds;                 // of a confirmation
     double step_s, round_s, seconds; // the lengths of a step, of a round, and of the whole search
+    uint32_t renewals;               // how often the topics were deleted to make room on the disks
     struct capacity_side sides[2];
     double
         ratio; // B's rate divided by A's; 0 with CAPACITY_NO_RATIO: a side has no rate, or both have only a lower bound

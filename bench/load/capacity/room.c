@@ -35,6 +35,7 @@ int room_init(struct room *r, const struct target *first, const struct plan *pla
               const struct replay *replay, char *err, size_t cap)
 {
     *r = (struct room){.first = *first};
+    r->bounded = plan->ramp_kept_bytes && (double)plan->ramp_kept_bytes <= room_broker_bytes(r);
     if (replay) {
         r->bytes = replay_bytes(replay, plan, 1) / plan->scale;
         r->partition_bytes = replay_partition_bytes(replay, plan, 1) / plan->scale;
@@ -79,6 +80,8 @@ double room_broker_bytes(const struct room *r)
 
 double room_highest_rate(const struct room *r, double seconds)
 {
+    if (r->bounded)
+        return INFINITY;
     struct room unused = *r;
     unused.written = unused.deleted = 0;
     struct target t = share_of(&unused, &r->first);
@@ -87,13 +90,10 @@ double room_highest_rate(const struct room *r, double seconds)
                 t.dir_free_bytes / r->partition_bytes);
 }
 
-bool room_is_half_used(const struct room *r, const struct target *now)
-{
-    return share_of(r, now).free_bytes < room_broker_bytes(r) / 2;
-}
-
 bool room_fits(const struct room *r, const struct target *now, double rate, double seconds)
 {
     struct target t = share_of(r, now);
+    if (r->bounded) // if retention keeps more than it should, the room still runs out
+        return now->free_bytes < 0 || t.free_bytes > 0;
     return target_has_room(&t, rate * seconds * r->bytes, rate * seconds * r->partition_bytes);
 }

@@ -15,6 +15,7 @@ struct room {
     double bytes, partition_bytes;
     double written; // as rate times seconds, since the topics were new
     double deleted; // likewise, in deleted topics whose files may still exist
+    bool bounded;   // retention keeps the topics within the room at any rate (ramp.kept.bytes)
 };
 
 // `replay` may be NULL. It reads the plan's payload.file. 0, or -errno with `err`.
@@ -24,11 +25,8 @@ int room_init(struct room *r, const struct target *first, const struct plan *pla
 // The bytes that the search may keep on one broker.
 double room_broker_bytes(const struct room *r);
 
-// The highest rate that fits for so many seconds into new topics.
+// The highest rate that fits for so many seconds into new topics; it may be INFINITY.
 double room_highest_rate(const struct room *r, double seconds);
-
-// Whether half of the room is taken, with the disks as they are `now`.
-bool room_is_half_used(const struct room *r, const struct target *now);
 
 // Whether so many seconds at this rate fit, with the disks as they are `now`.
 bool room_fits(const struct room *r, const struct target *now, double rate, double seconds);

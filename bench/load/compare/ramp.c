@@ -315,6 +315,7 @@ static int renew_topics(struct ramp *r)
         load_say("deleting the topics, to make room on the disks");
     int status = compare_drop(r->session, 0);
     r->renewed = clock_s();
+    r->result.renewals++;
     for (uint32_t side = 0; side < r->result.sides_n && !status; side++) {
         r->rooms[side].deleted += r->rooms[side].written;
         r->rooms[side].written = 0;
@@ -328,32 +329,30 @@ static bool is_freeing(const struct ramp *r)
     return r->renewed > 0 && clock_s() < r->renewed + FREEING_S;
 }
 
-static int check_room(struct ramp *r, struct target *now, bool *fits)
+static int check_room(struct ramp *r, bool *fits)
 {
     const struct search_order *o = &r->order;
+    struct target now;
     if (!is_freeing(r))
         r->rooms[o->side].deleted = 0;
-    int status = inspect(r, o->side, now);
-    *fits = !status && room_fits(&r->rooms[o->side], now, o->rate, o->seconds);
+    int status = inspect(r, o->side, &now);
+    *fits = !status && room_fits(&r->rooms[o->side], &now, o->rate, o->seconds);
     return status;
 }
 
-// Topics go before the room is used up, so that further steps can run while the brokers delay the deletion.
+// Topics go only when they must, because a broker that frees their files and memory can be slower for minutes.
 static int make_room(struct ramp *r, bool *fits)
 {
     const struct search_order *o = &r->order;
-    const struct room *room = &r->rooms[o->side];
-    struct target now;
-    int status = check_room(r, &now, fits);
-    if (status || r->session->config->keep_topics || !r->plan->create)
+    int status = check_room(r, fits);
+    if (status || *fits || r->session->config->keep_topics || !r->plan->create)
         return status;
-    if (!*fits || (!is_freeing(r) && room_is_half_used(room, &now)))
-        status = renew_topics(r);
+    status = renew_topics(r);
     double until = clock_s() + fmin(FREEING_S, left_s(r) - o->seconds);
     for (bool first = true; !status && !*fits && (first || clock_s() < until) && !load_interrupted();
          first = false) {
         usleep(POLL_US);
-        status = check_room(r, &now, fits);
+        status = check_room(r, fits);
     }
     return status;
 }

@@ -134,6 +134,7 @@ def a_small_disk_limits_the_rate(ctx):
     check(max(step["offered"] for step in a["steps"]) * 0.5 * 100_000 < 16 << 20, f"a step could take half of the free space: {a['steps']}")
     written = sum(step["mb_per_s"] * 0.4 for step in a["steps"])
     check(written < 16 or "to make room" in err, f"{written} MB were written, and none deleted: {err}")
+    check(r["capacity"]["renewals"] == err.count("to make room on the disks"), f"{r['capacity']['renewals']} deletions: {err}")
     nothing_is_left(ctx, broker)
     broker.stop()
 

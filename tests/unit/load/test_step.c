@@ -84,10 +84,7 @@ static void half_of_the_free_space_stays_free(void **state)
     assert_int_equal(room_init(&r, &first, p, NULL, err, sizeof(err)), 0);
     double rate = room_highest_rate(&r, 10);
     assert_true(rate > 3e6 && rate < 5e6 && room_fits(&r, &now, rate, 10) && !room_fits(&r, &now, 5e6, 10));
-    now.free_bytes = now.dir_free_bytes = 76e9;
-    assert_false(room_is_half_used(&r, &now));
     now.free_bytes = now.dir_free_bytes = 51e9;
-    assert_true(room_is_half_used(&r, &now));
     assert_true(room_fits(&r, &now, 5e4, 10) && !room_fits(&r, &now, 1e5, 10));
     now.free_bytes = now.dir_free_bytes = 1e9;
     assert_false(room_fits(&r, &now, 1, 10));
@@ -105,6 +102,21 @@ static void half_of_the_free_space_stays_free(void **state)
     assert_int_equal(room_init(&r, &first, p, NULL, err, sizeof(err)), 0);
     assert_true(fabs(3 * room_highest_rate(&r, 10) - rate) < 1 && 3 * room_broker_bytes(&r) < 50.1e9);
     assert_true(room_fits(&r, &first, rate / 3, 10) && !room_fits(&r, &first, rate / 2, 10));
+    plan_free(p);
+}
+
+static void retention_lifts_the_limit_of_the_room_only_if_what_it_keeps_fits(void **state)
+{
+    struct plan *p = plan_of("produce ramp ramp.kept.bytes=40g");
+    struct target first = {.brokers = 1, .free_bytes = 100e9, .dir_free_bytes = 100e9}, now = first;
+    struct room r;
+    assert_int_equal(room_init(&r, &first, p, NULL, err, sizeof(err)), 0);
+    assert_true(isinf(room_highest_rate(&r, 60)) && room_fits(&r, &now, 1e7, 60));
+    now.free_bytes = now.dir_free_bytes = 49e9;
+    assert_false(room_fits(&r, &now, 1, 60));
+    first.free_bytes = first.dir_free_bytes = 80e9;
+    assert_int_equal(room_init(&r, &first, p, NULL, err, sizeof(err)), 0);
+    assert_true(room_highest_rate(&r, 60) < 5e5 && !room_fits(&r, &first, 1e7, 60));
     plan_free(p);
 }
 
@@ -175,6 +187,7 @@ int main(void)
         cmocka_unit_test(a_rate_needs_acknowledgements_consumers_and_the_bound),
         cmocka_unit_test(the_generator_is_blamed_only_for_its_own),
         cmocka_unit_test(half_of_the_free_space_stays_free),
+        cmocka_unit_test(retention_lifts_the_limit_of_the_room_only_if_what_it_keeps_fits),
         cmocka_unit_test(modes_combine_with_a_ramp_in_any_order),
         cmocka_unit_test(no_key_is_ignored_silently),
     };
