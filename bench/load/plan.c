@@ -165,6 +165,9 @@ static const struct key KEYS[] = {
     {"ramp.limit.s", REAL, AT(ramp_limit_s), 1, 864000, "900", NULL,
      "ramp: the search ends within this time; unless it is given, more for longer steps, and none for a "
      "replay"},
+    {"ramp.kept.bytes", SIZE, AT(ramp_kept_bytes), 0, 1ll << 50, "0", NULL,
+     "ramp: the most that retention leaves on a broker during a step; if that fits into half of the free "
+     "space, the space limits no rate; 0: all records stay"},
     {"ramp.steps", COUNT, AT(ramp_steps), 0, 64, "0", NULL,
      "ramp: this many evenly spaced rates from ramp.from to ramp.to; 0: search for the highest rate"},
     {"scale", REAL, AT(scale), 0.01, 1000, "1", NULL,

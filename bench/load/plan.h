@@ -39,7 +39,7 @@ struct plan {
     int64_t fetch_min, fetch_wait_ms, fetch_bytes, fetch_partition_bytes, from, verify;
     double warmup_s, duration_s, drain_s, pause_every_s, pause_s;
     int64_t records, timeout_ms, seed;
-    int64_t ramp_steps;
+    int64_t ramp_steps, ramp_kept_bytes;
     double ramp_p99_ms, ramp_from, ramp_to, ramp_step_s, ramp_round_s, ramp_limit_s, late_ms;
     double scale, speed, share;
     int64_t requests, anonymous_producers;

@@ -58,7 +58,7 @@ void unused_keys(const struct plan *p, struct sbuf *out)
         {!p->committers, "groups commit.offsets", "the load has no committers"},
         {!p->transactors, "txn.partitions txn.records", "the load has no transactors"},
         {plan_is_ramp(p), "rate duration.s", "a ramp has ramp.from, ramp.to and ramp.step.s"},
-        {fixed, "warmup.s ramp.round.s ramp.limit.s", "ramp.steps runs each rate once"},
+        {fixed, "warmup.s ramp.round.s ramp.limit.s ramp.kept.bytes", "ramp.steps runs each rate once"},
     };
     for (size_t i = 0; i < SL_ARRAY_LEN(rules) && !p->recorded; i++)
         apply(p, &rules[i], out);
