@@ -23,6 +23,7 @@ class Sample:
     written: int = 0
     flushes: int = 0
     read: int = 0
+    busy_s: float = 0  # with at least one request in flight
     prefault_s: float = 0  # the part of cpu_s in which Sluice touched new memory
 
 
@@ -34,7 +35,7 @@ def sample_directory(directory: pathlib.Path, cpu_s: float = 0) -> Sample:
         fields = [int(n) for n in path.read_text().split()]  # the kernel's Documentation/block/stat.rst
         now.flushes = fields[15] if len(fields) > 15 else 0
         now.writes, now.written = fields[4] - now.flushes, fields[6] * 512
-        now.read = fields[2] * 512
+        now.read, now.busy_s = fields[2] * 512, fields[9] / 1e3
     return now
 
 

@@ -52,14 +52,15 @@ def dirty_bytes() -> int:
 
 
 class Machine:
-    """How all CPUs have spent their time since this object was made: until now, or until another was."""
+    """How all CPUs, or one, have spent their time since this object was made: until now, or until another was."""
 
-    def __init__(self) -> None:
+    def __init__(self, cpu: int | None = None) -> None:
+        self.name = "cpu" if cpu is None else f"cpu{cpu}"
         self.began = self.ticks()
 
-    @staticmethod
-    def ticks() -> list[int]:
-        return [int(n) for n in pathlib.Path("/proc/stat").read_text().split()[1:9]]
+    def ticks(self) -> list[int]:
+        words = pathlib.Path("/proc/stat").read_text().split()
+        return [int(n) for n in words[words.index(self.name) + 1:][:8]]
 
     def percent(self, *columns: int, until: "Machine | None" = None) -> float:
         spent = [now - then for now, then in zip(until.began if until else self.ticks(), self.began, strict=True)]

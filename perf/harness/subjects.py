@@ -2,17 +2,19 @@
 
 import collections
 import concurrent.futures
+import contextlib
+import fcntl
 import pathlib
 import re
 import shutil
 import time
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, NamedTuple, Self
 
 from lib import cluster, coordinators, slowdisk, wire
 
 from . import proc
-from .store import Json
+from .store import Json, say
 
 # As Kafka's own start script sets them.
 JVM = ["-Xms1g", "-Xmx1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20", "-XX:InitiatingHeapOccupancyPercent=35",
@@ -20,6 +22,8 @@ JVM = ["-Xms1g", "-Xmx1g", "-server", "-XX:+UseG1GC", "-XX:MaxGCPauseMillis=20",
 COMMON: Json = {"auto.create.topics.enable": "false", "group.initial.rebalance.delay.ms": 0}
 ALONE: Json = {"offsets.topic.replication.factor": 1, "transaction.state.log.replication.factor": 1, "transaction.state.log.min.isr": 1}
 RESTING_CORES, REST_STEP_S = 0.15, 0.2
+MEMORY, PAGE_CACHE = 5 << 29, 1 << 30  # of each node; Kafka's JVM may take the difference
+DIRTY_PERCENT = {"dirty_background": 5, "dirty": 60}  # as operators of Kafka set them
 
 
 class Subject(NamedTuple):
@@ -120,6 +124,29 @@ class Nodes:
         if response["ErrorCode"]:
             raise RuntimeError(f"the topic was refused: {response['ErrorMessage']}")
         self.c.until(lambda: all(len(self.c.partitions(topic, n)) == partitions for n in self.c.nodes), f"all nodes to know {topic}")
+
+
+@contextlib.contextmanager
+def dirty_limits() -> Iterator[None]:
+    """The kernel derives them from the machine's memory, whatever a cgroup of version 1 allows. Of ratio and bytes, one is always 0."""
+    vm = pathlib.Path("/proc/sys/vm")
+    with (expiry := vm / "dirty_expire_centisecs").open() as lock:
+        try:  # a second benchmark would save the limits of the first, and restore those
+            fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+        except BlockingIOError:
+            say("waiting for another benchmark, which has set the limits on dirty pages")
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        before = {path: path.read_text() for name in DIRTY_PERCENT for path in (vm / f"{name}_ratio", vm / f"{name}_bytes")}
+        before[expiry] = expiry.read_text()
+        try:
+            expiry.write_text("3000")  # Linux's default; on some virtual machines nothing is written back for its age
+            for name, percent in DIRTY_PERCENT.items():
+                (vm / f"{name}_bytes").write_text(str(PAGE_CACHE * percent // 100))
+            yield
+        finally:
+            for path, value in before.items():
+                if int(value) or (path.name.endswith("_ratio") and not int(before[vm / path.name.replace("_ratio", "_bytes")])):
+                    path.write_text(value)
 
 
 class Cgroup:
