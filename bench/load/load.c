@@ -152,7 +152,7 @@ static void records_prepare(struct run *run, const struct load *l)
 {
     struct pool_facts facts = run->cluster.facts;
     facts.commands = l->schedule != NULL;
-    facts.shared = !run->created;
+    facts.shared = !run->created && !l->created;
     for (uint32_t i = 1; i < run->cluster.topics_n; i++)
         facts.uneven |= run->cluster.topics[i].parts_n != run->cluster.topics[0].parts_n;
     const char *obstacle = pool_obstacle(run->plan, &run->spec, facts);
@@ -203,7 +203,7 @@ static int run_load(struct run *run, struct load *l)
     uint32_t threads = (uint32_t)run->plan->threads;
     SL_ASSERT(fiber_spawn(first, control_fiber, run, 512 << 10));
     reactor_run_until(first, &run->ready);
-    l->created = run->created;
+    l->created |= run->created;
     if (!run->error[0])
         plan_follow_topic(l->plan, run);
     struct meter *meter = !run->error[0] && l->done ? meter_start(run, l->quiet) : NULL;

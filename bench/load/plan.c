@@ -499,9 +499,9 @@ int plan_load(struct plan *p, const char *path, char *err, size_t cap)
         rc = load_line(p, line, why, sizeof(why));
         if (rc)
             snprintf(err, cap, "%s:%d: %s", path, number, why);
+        for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++)
+            p->of_workload[i] = before.of_workload[i] || (p->given[i] && !before.given[i]);
     }
-    for (size_t i = 0; i < SL_ARRAY_LEN(KEYS); i++)
-        p->of_workload[i] = before.of_workload[i] || (p->given[i] && !before.given[i]);
     p->builtin_batch |= builtin && strstr(builtin, "\nbatch.bytes");
     sbuf_free(&text);
     return rc;

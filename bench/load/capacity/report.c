@@ -51,7 +51,8 @@ static void put_winner(const struct capacity *k, struct sbuf *out)
 {
     uint32_t high = k->winner == 'B';
     const struct capacity_side *winner = &k->sides[high], *loser = &k->sides[!high];
-    sbuf_printf(out, "%s sustains %s times the rate of %s: %s%s against ", front_name(k->facts, high).text,
+    sbuf_printf(out, "%s sustains %s%s times the rate of %s: %s%s against ", front_name(k->facts, high).text,
+                winner->hurried || loser->hurried ? "roughly " : "",
                 words_ratio(winner->rate / loser->rate, is_lower_bound(winner)).text,
                 front_name(k->facts, !high).text, is_lower_bound(winner) ? COMPARE_AT_LEAST : "",
                 words_amount(winner->rate).text);
@@ -109,7 +110,7 @@ static void sustained_cell(const struct capacity *k, const struct capacity_side 
 static void rounds_cell(const struct capacity *k, const struct capacity_side *s, struct sbuf *out)
 {
     if (s->rounds_run)
-        sbuf_printf(out, "%u of %u", s->rounds_held, s->rounds_run);
+        sbuf_printf(out, "%u of %u%s", s->rounds_held, s->rounds_run, s->lowered ? ", at all rates" : "");
 }
 
 // The step whose figures and cost the first page has, or NULL. Without a confirmed rate it is the last step that held, or else the
@@ -175,6 +176,13 @@ static void unbounded_cell(const struct capacity *k, const struct capacity_side 
         put_rate(k, s->unbounded_rate, s->unbounded_at_least, out);
 }
 
+// At a low rate a record has a request to itself, so only this figure compares the CPU of two sides at similar batches.
+static void unbounded_cost_cell(const struct capacity *k, const struct capacity_side *s, struct sbuf *out)
+{
+    if (s->unbounded && s->unbounded->cost.has[COST_US_PER_RECORD])
+        cost_figure_text(&s->unbounded->cost, COST_US_PER_RECORD, out);
+}
+
 // A row without any text is left out.
 static void emit_row(const struct compare_rows *r, const char *label, cell_fn *cell)
 {
@@ -211,7 +219,7 @@ static void usage_rows(const struct compare_rows *r)
             batches[side] = (struct compare_batches){1, step->batch_records, step->batch_bytes, step->pooled};
             costs[side] = step->cost;
         } else if (k->sides[side].steps_n && k->sides[side].steps[0].cost.state != COST_NOT_ASKED) {
-            costs[side] = (struct cost){.state = COST_UNKNOWN, .why = "the search ended in the warm-up"};
+            costs[side] = (struct cost){.state = COST_UNKNOWN, .why = "no step kept up"};
         }
     }
     front_usage_rows(r, batches, costs, true);
@@ -224,6 +232,8 @@ void capacity_table_rows(const struct compare_rows *r)
     emit_row(r, "limited by", limit_cell);
     emit_row(r, "rounds that held", rounds_cell);
     emit_row(r, "rate without a bound", unbounded_cell);
+    emit_row(r, k->unit == CAPACITY_OFFSETS ? "CPU us an offset there" : "CPU us a record there",
+             unbounded_cost_cell);
     front_guarantee_rows(r);
     if (k->sides[0].typical && k->sides[k->sides_n - 1].typical) {
         compare_emit(r, COMPARE_SECTION,
@@ -240,16 +250,20 @@ void capacity_table_rows(const struct compare_rows *r)
 }
 
 // ---- notes ----------------------------------------------------------------------------------------------------------
-enum doubt { BY_GENERATOR, BY_DISK, BY_TIME, HURRIED, THROTTLED, UNSTEADY, DOUBTS };
+enum doubt { BY_GENERATOR, BY_DISK, BY_TIME, FAR_BELOW, CROWDED, HURRIED, THROTTLED, UNSTEADY, DOUBTS };
 
 static bool has_doubt(const struct capacity_side *s, enum doubt doubt)
 {
     bool throttled = false;
     for (const struct capacity_step *step = s->steps; step < s->steps + s->steps_n; step++)
         throttled |= step->throttled && step->phase != CAPACITY_WARM;
+    bool far_below =
+        s->failed && s->failed->failure == CAPACITY_SLOW && s->failed->offered < s->unbounded_rate / 100;
     const bool has[DOUBTS] = {[BY_GENERATOR] = s->limit == CAPACITY_GENERATOR,
                               [BY_DISK] = s->limit == CAPACITY_DISK,
-                              [BY_TIME] = s->limit == CAPACITY_TIME,
+                              [BY_TIME] = s->limit == CAPACITY_TIME && !far_below,
+                              [FAR_BELOW] = far_below,
+                              [CROWDED] = s->failed && s->failed->crowded,
                               [HURRIED] = s->hurried && s->rate > 0,
                               [THROTTLED] = throttled,
                               [UNSTEADY] = s->steps_n && !s->steady && s->limit != CAPACITY_STOPPED};
@@ -262,6 +276,10 @@ void capacity_warning_rows(const struct compare_rows *r)
         [BY_GENERATOR] = "the generator was the limit. Give it more threads, or a machine of its own",
         [BY_DISK] = "the disks had no room for the next step. Free some space, or lower ramp.step.s",
         [BY_TIME] = "the search ran out of time. Raise ramp.limit.s",
+        [FAR_BELOW] = ("the p99 is above the bound even at a hundredth of the rate without one, so the rate "
+                       "says little about capacity. Raise ramp.p99.ms"),
+        [CROWDED] = ("the brokers and the generator competed for this machine's cores, which raises the p99 "
+                     "and can lower the rate many times over. Give the generator a machine of its own"),
         [HURRIED] = ("rounds failed until the time was short, so the rate is rough, and rounds that held at "
                      "higher rates count for it. Raise ramp.limit.s"),
         [THROTTLED] = "a quota throttled the load, so the rate may be the quota's",

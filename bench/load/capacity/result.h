@@ -39,6 +39,7 @@ struct capacity_step {
     enum capacity_failure failure;
     bool generator; // the generator may have caused the failure
     bool throttled; // by a quota
+    bool crowded;   // local brokers and the generator together kept the machine's cores busy
     bool pooled;    // some of its batches came from the generator's pool
     struct cost cost;
 };

@@ -58,21 +58,6 @@ static bool kept_up(const struct capacity_step *step)
     return step->failure == CAPACITY_SUSTAINED || step->failure == CAPACITY_SLOW;
 }
 
-// Of `n` >= 1 steps, the one with the median value; of two in the middle, the higher.
-static const struct capacity_step *median(const struct capacity_step *const *steps, uint32_t n,
-                                          double (*value)(const struct capacity_step *))
-{
-    const struct capacity_step *best = NULL;
-    for (uint32_t i = 0; i < n; i++) {
-        uint32_t not_above = 0;
-        for (uint32_t k = 0; k < n; k++)
-            not_above += value(steps[k]) <= value(steps[i]);
-        if (not_above > n / 2 && (!best || value(steps[i]) < value(best)))
-            best = steps[i];
-    }
-    return best;
-}
-
 // ---- the warm-up ----------------------------------------------------------------------------------------------------
 // A side that carries all that it is offered can only show its speed in its latency.
 static bool is_faster(const struct capacity_step *a, const struct capacity_step *b)
@@ -113,12 +98,11 @@ static void begin_search(struct search *s, uint32_t side)
 {
     struct capacity_side *r = &s->result->sides[side];
     struct search_side *k = &s->sides[side];
-    const struct capacity_step *last[STEADY_STEPS];
-    uint32_t n = SL_MIN(r->steps_n, (uint32_t)STEADY_STEPS);
-    for (uint32_t i = 0; i < n; i++)
-        last[i] = &r->steps[r->steps_n - 1 - i];
-    if (n && s->rules.overloads) {
-        r->unbounded = median(last, n, carried);
+    // A stall only lowers what a step carries. The first step can carry too much, through a quota's burst or an empty cache.
+    for (uint32_t i = r->steps_n > 1; i < r->steps_n && s->rules.overloads; i++)
+        if (!r->unbounded || carried(&r->steps[i]) > carried(r->unbounded))
+            r->unbounded = &r->steps[i];
+    if (r->unbounded) {
         r->unbounded_rate = fmin(carried(r->unbounded), r->unbounded->offered);
         r->unbounded_at_least = r->unbounded->generator || kept_up(r->unbounded);
     }
@@ -245,9 +229,18 @@ static bool is_time_short(const struct search *s, double now)
 }
 
 // ---- the confirmation -----------------------------------------------------------------------------------------------
-static double p99_of(const struct capacity_step *step)
+// Of `n` >= 1 steps, the one with the median p99; of two in the middle, the higher.
+static const struct capacity_step *median(const struct capacity_step *const *steps, uint32_t n)
 {
-    return step->p99_ms;
+    const struct capacity_step *best = NULL;
+    for (uint32_t i = 0; i < n; i++) {
+        uint32_t not_above = 0;
+        for (uint32_t k = 0; k < n; k++)
+            not_above += steps[k]->p99_ms <= steps[i]->p99_ms;
+        if (not_above > n / 2 && (!best || steps[i]->p99_ms < best->p99_ms))
+            best = steps[i];
+    }
+    return best;
 }
 
 static void confirm(struct search *s, uint32_t side)
@@ -258,7 +251,7 @@ static void confirm(struct search *s, uint32_t side)
     for (const struct capacity_step *step = r->steps; step < r->steps + r->steps_n; step++)
         if (step->phase == CAPACITY_CONFIRM && !step->failure && step->offered == s->sides[side].rate)
             rounds[n++] = step;
-    r->typical = median(rounds, n, p99_of);
+    r->typical = median(rounds, n);
     r->rate = s->sides[side].rate;
     s->sides[side].done = true;
 }
@@ -351,6 +344,16 @@ void search_stop(struct search *s, uint32_t side, enum capacity_limit why)
     s->result->sides[side].unconfirmed = k->good;
     s->result->sides[side].limit = why;
     k->done = true;
+}
+
+bool search_refuse(struct search *s, enum capacity_limit why)
+{
+    struct search_side *k = &s->sides[s->order.side];
+    if (k->phase == CAPACITY_SEARCH && k->good > 0)
+        begin_confirmation(s, s->order.side, k->good, why);
+    else
+        search_stop(s, s->order.side, why);
+    return !k->done;
 }
 
 // ---- the result -----------------------------------------------------------------------------------------------------

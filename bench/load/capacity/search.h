@@ -61,6 +61,9 @@ bool search_next(struct search *s, double now, struct search_order *out);
 // Takes the outcome of the latest order, and sets its phase and offered rate. A side's `rate` is set by the round that confirms it.
 void search_add(struct search *s, double now, struct capacity_step step);
 
+// Says that the latest order cannot be run. True: its side confirms the lower rate that has held. False: its search has ended.
+bool search_refuse(struct search *s, enum capacity_limit why);
+
 // Ends a side's search early, unless it is over.
 void search_stop(struct search *s, uint32_t side, enum capacity_limit why);
 

@@ -229,7 +229,8 @@ static int run_load(struct contender *k, struct plan *plan, struct schedule *sch
                      .quiet = config->quiet || (!(config->alone && config->replay && !k->session->ramp) &&
                                                 !isatty(STDERR_FILENO)),
                      .done = done,
-                     .arg = k};
+                     .arg = k,
+                     .created = k->created};
     if (l.replay)
         replay_size_plan(l.replay, plan, ++k->session->runs);
     int status = load_run(&l);

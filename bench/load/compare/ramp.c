@@ -22,7 +22,8 @@ static const double CLOSING_S = 60; // they get at least so long, however short 
 static const double FREEING_S = 75; // a broker removes a deleted topic's files after a minute
 static const double HEALTH_SHARE =
     0.25; // of the time that is left, at most, for replicas to catch up after an overload
-static const double QUOTA_WINDOW_S = 11; // by default, a quota forgets what is older
+static const double CROWDED_SHARE = 0.75; // of the machine's cores, from which threads wait for each other
+static const double QUOTA_WINDOW_S = 11;  // by default, a quota forgets what is older
 // For the estimate: steps of a usual search, and the seconds that one needs to connect and to form groups.
 enum { USUAL_WARM_STEPS = 4, USUAL_STEPS = 10, CONNECT_S = 1, JOIN_S = 3 };
 enum { POLL_US = 250000, CLOSING_TIMEOUT_MS = 8000 };
@@ -281,6 +282,14 @@ static void say_step(const struct ramp *r, const struct contender *k, const stru
                  step_verdict(step), step->generator ? ", perhaps because of the generator" : "");
 }
 
+// Process ids show that the brokers are on this machine. A generator that is pinned to some cores probably has them to itself.
+static bool is_crowded(const struct conduct *c)
+{
+    const char *pids = c->run->plan->pids;
+    return pids && pids[0] && c->cost.has[COST_CORES] && c->cores == sysconf(_SC_NPROCESSORS_ONLN) &&
+           c->cost.figures[COST_CORES] + c->cpu_s / fmax(c->seconds, 1e-9) >= CROWDED_SHARE * c->cores;
+}
+
 static int keep_step(const struct conduct *c, void *arg)
 {
     struct contender *k = arg;
@@ -292,6 +301,7 @@ static int keep_step(const struct conduct *c, void *arg)
     if (compare_check_faults(c, k))
         return 1;
     struct capacity_step step = step_of(c);
+    step.crowded = is_crowded(c);
     if (!c->total.ack.count && step.failure == CAPACITY_SUSTAINED && r->order.phase != CAPACITY_WARM)
         return compare_fail(k, p->recorded ? "no batch was due in the measured time: raise duration.s"
                                            : "no record was due in the measured time: raise ramp.step.s");
@@ -367,10 +377,10 @@ static int run_step(struct ramp *r)
     if (status || load_interrupted())
         return 1;
     if (!fits) {
-        load_say("%s: its search ends, because the next step would leave less than half of the space that "
-                 "was free",
-                 k->label);
-        search_stop(&r->search, o->side, CAPACITY_DISK);
+        bool goes_on = search_refuse(&r->search, CAPACITY_DISK);
+        load_say(
+            "%s: its search %s, because the next step would leave less than half of the space that was free",
+            k->label, goes_on ? "goes no higher" : "ends");
         return 0;
     }
     // A quota would charge this step for what the one before has overdrawn.

@@ -161,9 +161,9 @@ bool cost_limit_text(const struct cost *cost, struct sbuf *out)
         return false;
     if (thread || disk)
         sbuf_printf(out, "%s ran out: ",
-                    thread && disk ? "a thread and the disk"
+                    thread && disk ? "a thread and disk throughput"
                     : thread       ? "a thread"
-                                   : "the disk");
+                                   : "disk throughput");
     if (has_thread) {
         sbuf_printf(out, "the busiest thread (%s) was ", cost->thread);
         put_part(cost, COST_THREAD_SHARE, "", " busy; ", out);

@@ -62,7 +62,7 @@ void cost_figure_text(const struct cost *cost, enum cost_figure figure, struct s
 // Appends the CPU and memory in one line without a full stop, or why they are unknown, or how to get them.
 // `compared`: the advice names the options of a comparison.
 void cost_text(const struct cost *cost, bool compared, struct sbuf *out);
-// Appends what ran out, such as "the disk ran out: it was at 98 % of its limit", or else the shares that are known. It has no full
+// Appends what ran out, such as "disk throughput ran out: it was at 98 % of its limit", or else the shares that are known. It has no full
 // stop. Returns false, and appends nothing, if no share is known.
 bool cost_limit_text(const struct cost *cost, struct sbuf *out);
 // Appends an object as the member `name`, or as an element for NULL.

@@ -66,6 +66,14 @@ def rebuilt_batches_count_from_their_first_record(ctx, broker):
     check(times["count"] == 10 and times["mean"] >= 450_000, f"times below the true ones: {times}")
 
 
+def a_ramp_has_its_topics_to_itself(ctx, broker):
+    """An earlier run creates them, which must not rule the pool out."""
+    words = "e2e ramp compression=lz4 idempotence=0 acks=1 pool=1 ramp.to=200 ramp.step.s=0.5 ramp.p99.ms=60000 --warm=0 --rounds=1"
+    with start(ctx, "-q", "-j", "-", "-b", broker.bootstrap, *words.split(), "drain.s=60") as p:
+        out, err = p.communicate(timeout=300)
+    check(p.returncode in (0, 4) and json.loads(out)["produced"]["pooled_batches"], f"status {p.returncode}: {err}")
+
+
 def other_producers_do_not_count(ctx, broker):
     words = ["-q", "-j", "-", "-b", broker.bootstrap, "e2e", "topic=shared", "compression=lz4", "drain.s=60", "timeout.ms=60000"]
     words += ["rate=20", "records=20", "duration.s=0", "warmup.s=0"]
@@ -94,6 +102,6 @@ def new_records(ctx, broker):
 def run(ctx):
     broker = ctx.broker(CONFIG)
     tests = (batches_repeat, json_of_any_size, each_record_has_its_time, rebuilt_batches_count_from_their_first_record)
-    for test in (*tests, other_producers_do_not_count, new_records):
+    for test in (*tests, a_ramp_has_its_topics_to_itself, other_producers_do_not_count, new_records):
         ctx.results.run(f"bench_pool/{test.__name__.replace('_', '-')}", lambda t=test: t(ctx, broker))
     broker.stop()

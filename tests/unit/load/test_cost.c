@@ -302,8 +302,9 @@ static void what_ran_out_is_named_and_unknown_is_not_zero(void **state)
 {
     assert_limit(broker_at(2, 97, 30), "a thread ran out: the busiest thread (storage on broker 2) was 97 % "
                                        "busy; the disk was at 30 % of its limit");
-    assert_limit(broker_at(2, 5, 99), "the disk ran out: the busiest thread (storage on broker 1) was 10 % "
-                                      "busy; the disk was at 99 % of its limit");
+    assert_limit(broker_at(2, 5, 99),
+                 "disk throughput ran out: the busiest thread (storage on broker 1) was 10 % "
+                 "busy; the disk was at 99 % of its limit");
     assert_limit(broker_at(2, 50, -1),
                  "the busiest thread (storage on broker 2) was 50 % busy; the disk's limit is unknown");
     assert_limit(broker_at(2, -1, -1), "");

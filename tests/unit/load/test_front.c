@@ -207,6 +207,23 @@ static void a_hurried_confirmation_is_named(void **state)
     search.sides[0].rounds_run = 11;
     has(first_sheet(), "Warning: on A, rounds failed until the time was short");
     has(first_sheet(), "3 of 11");
+    has(first_sheet(), "sustains roughly 9.0 times");
+}
+
+static void a_rate_that_says_little_gets_a_warning(void **state)
+{
+    set_search(10, 9000, 'B');
+    struct capacity_side *a = &search.sides[0];
+    a->limit = CAPACITY_TIME;
+    a->unbounded = a->steps;
+    a->unbounded_rate = 200000;
+    a->steps[0].cost = (struct cost){COST_KNOWN, .has = {[COST_US_PER_RECORD] = true},
+                                     .figures = {[COST_US_PER_RECORD] = 12.5}};
+    search.sides[1].steps[1].crowded = true;
+    has(first_sheet(), "Warning: on A, the p99 is above the bound even at a hundredth");
+    has(first_sheet(), "Warning: on B, the brokers and the generator competed");
+    assert_null(strstr(first_sheet(), "ramp.limit.s"));
+    has(rendered(compare_text), "CPU us a record there 12.5 -\n");
 }
 
 static void twins_are_told_apart(void **state)
@@ -259,7 +276,7 @@ static void the_first_page_has_the_load_the_guarantees_and_the_cost(void **state
                                         "a p99 of 400 ms at 73,000",
                                         "bound: 50",
                                         "The cost of A is unknown: it restarted.",
-                                        "On B at 181,000 records/s, the disk ran out",
+                                        "On B at 181,000 records/s, disk throughput ran out",
                                         "only B syncs"};
     set_search(48000, 120000, 'B');
     has(first_sheet(), "The cost is not measured: ");
@@ -412,6 +429,7 @@ int main(void)
         cmocka_unit_test(without_a_rate_there_is_no_ratio),
         cmocka_unit_test(a_side_without_a_rate_has_its_cost),
         cmocka_unit_test(a_hurried_confirmation_is_named),
+        cmocka_unit_test(a_rate_that_says_little_gets_a_warning),
         cmocka_unit_test(twins_are_told_apart),
         cmocka_unit_test(a_quota_is_not_called_noise),
         cmocka_unit_test(one_cluster_in_each_unit),

@@ -150,6 +150,10 @@ static void files(void **state)
     assert_int_equal(p->partitions, 7);
     assert_string_equal(p->record_bytes, "100-200");
     unlink(path);
+    path = file_of("duration.s=1\nmode=consume\n");
+    assert_int_equal(plan_load(p, path, err, sizeof(err)), 0);
+    assert_true(p->duration_s == 0);
+    unlink(path);
     path = file_of("partitions=7\nfoo=1\n");
     assert_int_equal(plan_load(p, path, err, sizeof(err)), -EINVAL);
     assert_non_null(strstr(err, ":2: foo: no such key"));

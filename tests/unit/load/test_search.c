@@ -329,6 +329,38 @@ static void it_ends_in_time_whatever_the_clusters_do(void **state)
     }
 }
 
+static void a_step_without_room_leaves_the_rate_that_held(void **state)
+{
+    struct search_order o;
+    begin(0, 1, (struct model){.limit = 1e5, .throughput = 1}, (struct model){0});
+    search_init(&t.search, &t.rules, &t.result);
+    while (search_next(&t.search, t.now, &o)) {
+        if (o.phase != CAPACITY_WARM && o.rate > 75000)
+            assert_true(search_refuse(&t.search, CAPACITY_DISK));
+        else
+            search_add(&t.search, t.now, run(&o));
+    }
+    within(t.result.sides[0].rate, 70000, 0.05);
+    assert_int_equal(t.result.sides[0].limit, CAPACITY_DISK);
+}
+
+static void the_rate_without_a_bound_is_the_best_after_the_first_step(void **state)
+{
+    static const double CARRIED[] = {900, 500, 1000, 300, 600};
+    struct search_order o;
+    begin(0, 1, (struct model){0}, (struct model){0});
+    for (size_t best = 0; best < 2; best++) {
+        t.rules.warm_least = t.rules.warm_most = best ? 5 : 2;
+        t.result.sides[0] = (struct capacity_side){0};
+        search_init(&t.search, &t.rules, &t.result);
+        for (const double *c = CARRIED; search_next(&t.search, 0, &o) && o.phase == CAPACITY_WARM; c++)
+            search_add(
+                &t.search, 0,
+                (struct capacity_step){.achieved = *c, .consumed = *c, .failure = CAPACITY_UNACKNOWLEDGED});
+        within(t.result.sides[0].unbounded_rate, best ? 1000 : 500, 0);
+    }
+}
+
 static void a_saved_rate_shortens_the_search(void **state)
 {
     struct model m = {.limit = 123456, .throughput = 3};
@@ -371,6 +403,8 @@ int main(void)
         cmocka_unit_test(other_limits_give_lower_bounds),
         cmocka_unit_test(without_a_sustained_rate_there_is_no_ratio),
         cmocka_unit_test(it_ends_in_time_whatever_the_clusters_do),
+        cmocka_unit_test(a_step_without_room_leaves_the_rate_that_held),
+        cmocka_unit_test(the_rate_without_a_bound_is_the_best_after_the_first_step),
         cmocka_unit_test(a_saved_rate_shortens_the_search),
         cmocka_unit_test(a_replay_searches_scales),
     };
