@@ -2,8 +2,8 @@
 // need not (engine/shard/prevalidated.h).
 //
 // This only saves work, so it never waits and never refuses: a batch that fails here, decompresses to more than 8 MiB or finds no memory
-// goes to its shard as it came. A connection's requests keep their order (I5), and connections take turns batch by batch.
-// All functions run on the service's thread.
+// goes to its shard as it came. A connection's requests keep their order (I5), and connections take turns batch by batch,
+// in lanes by size (engine/batch/lane.h). All functions run on the service's thread.
 #ifndef SLUICE_NET_PREVALIDATE_H
 #define SLUICE_NET_PREVALIDATE_H
 

@@ -1,7 +1,7 @@
 // Produce on a shard: validation, sequence checks, room, the append itself, and the way to its answer (acks.c).
 //
 // Appends of one partition keep their order: while its head waits for room (a roll, space, memory, the journal) or is
-// validated in slices, later ones are held behind it. Other partitions go on.
+// validated in slices, later ones are held behind it. Other partitions go on, in lanes by size (engine/batch/lane.h).
 //
 //   arrive ── validate_header ── walk ── convert ── room? ── sequence check ── log_append ── waiting ── durable ── answer
 //                                 │ long    │ long   │ no
@@ -29,18 +29,46 @@
 
 // Bytes of record walk that one turn does without cutting it into slices, and bytes of a slice.
 enum { WALK_INLINE = 2 << 20, WALK_SLICE = 256 << 10 };
-// The same of a conversion, and how many bytes of converted batches may wait for room before no other is begun.
-enum { CONVERT_INLINE = 16 << 10, CONVERT_SLICE = 64 << 10, CONVERTED_MAX = 32 << 20 };
+// The same of a conversion.
+enum { CONVERT_INLINE = 16 << 10, CONVERT_SLICE = 64 << 10 };
+// Bytes of converted batches that may wait for room before a lane begins no other. The large lane counts all of them. The others
+// leave out the batches above CONVERTED_LARGE, which only the large lane can make.
+enum { CONVERTED_MAX = 24 << 20, CONVERTED_SMALL_MAX = 8 << 20, CONVERTED_LARGE = 2 * LANE_MEDIUM_MAX };
+
+static bool lane_has_memory(const struct slice *l)
+{
+    const struct shard *s = l->s;
+    return l == &s->lanes[LANE_LARGE] ? s->converted_bytes < CONVERTED_MAX
+                                      : s->converted_bytes - s->converted_large < CONVERTED_SMALL_MAX;
+}
+
+static void lane_wake(struct slice *l)
+{
+    if (!list_empty(&l->queue))
+        ready_push(l->s->r, &l->work);
+}
+
+static void converted_add(struct shard *s, uint32_t bytes)
+{
+    s->converted_bytes += bytes;
+    s->converted_large += bytes > CONVERTED_LARGE ? bytes : 0;
+}
+
+static void converted_subtract(struct shard *s, uint32_t bytes)
+{
+    s->converted_bytes -= bytes;
+    s->converted_large -= bytes > CONVERTED_LARGE ? bytes : 0;
+    for (struct slice *l = s->lanes; l < s->lanes + LANE_COUNT; l++)
+        lane_wake(l); // it may have waited for that memory
+}
 
 static void converted_drop(struct shard *s, struct shard_append_part *ap)
 {
     if (!ap->converted)
         return;
-    s->converted_bytes -= ap->converted_bytes;
+    converted_subtract(s, ap->converted_bytes);
     free(ap->converted);
     ap->converted = NULL;
-    if (!list_empty(&s->holds[HOLD_SLICE]) && !s->slice.part)
-        ready_push(s->r, &s->slice_work); // one may have waited for that
 }
 
 // Of a transaction: its records, or its marker. Whatever write.caching says, what follows counts on them.
@@ -530,6 +558,14 @@ static bool append_header(struct part *p, struct shard_append_part *ap, const st
     return false;
 }
 
+static void lane_join(struct slice *l, struct part *p)
+{
+    part_hold(p, HOLD_SLICE);
+    list_remove(&p->hold_node);
+    list_push_back(&l->queue, &p->hold_node);
+    lane_wake(l);
+}
+
 // 0: res is complete (res->error says how). -EAGAIN: the walk goes on in slices, the partition is held.
 static int append_walk(struct part *p, struct shard_append_part *ap, const struct validate_rules *r,
                        struct validate_result *res)
@@ -543,8 +579,7 @@ static int append_walk(struct part *p, struct shard_append_part *ap, const struc
     validator_end(&v);
     if (rc != -EAGAIN)
         return 0;
-    part_hold(p, HOLD_SLICE);
-    ready_push(s->r, &s->slice_work);
+    lane_join(&s->lanes[LANE_LARGE], p);
     return -EAGAIN;
 }
 
@@ -564,112 +599,131 @@ static bool convert_wanted(const struct part *p, const struct shard_append_part 
            !ap->req->internal && !is_copy(ap) && batch_attr_codec(res->info.attributes) != c->codec;
 }
 
-static void convert_start(struct part *p, struct shard_append_part *ap, struct validate_result *res)
+static void convert_start(struct slice *l, struct part *p, struct shard_append_part *ap,
+                          struct validate_result *res)
 {
     const struct log_config *c = log_get_config(p->log);
-    struct shard *s = p->s;
-    (void)convert_begin(&s->slice.converter, &s->slice.convert, ap->records, c->codec, c->codec_level,
-                        SL_MIN(c->max_message_bytes, s->max_batch), res);
+    (void)convert_begin(&l->converter, &l->convert, ap->records, c->codec, c->codec_level,
+                        SL_MIN(c->max_message_bytes, l->s->max_batch), res);
 }
 
-static void convert_finish(struct shard *s, struct shard_append_part *ap, const struct validate_result *res)
+static void convert_finish(struct slice *l, struct shard_append_part *ap, const struct validate_result *res)
 {
-    ap->converted = convert_end(&s->slice.converter);
+    ap->converted = convert_end(&l->converter);
     ap->converted_bytes = ap->converted ? res->info.size : 0;
-    s->converted_bytes += ap->converted_bytes;
+    converted_add(l->s, ap->converted_bytes);
 }
 
 // 0: res tells of the converted batch, or of the error. -EAGAIN: it goes on in slices, the partition is held.
 static int append_convert(struct part *p, struct shard_append_part *ap, struct validate_result *res)
 {
     struct shard *s = p->s;
-    bool small = res->records_bytes && res->records_bytes <= CONVERT_INLINE;
-    if (small && !s->slice.part && s->converted_bytes < CONVERTED_MAX) {
-        convert_start(p, ap, res);
-        int rc = convert_step(&s->slice.converter, UINT64_MAX);
+    if (!res->records_bytes) // record.validation=header
+        convert_measure(&s->ctx, ap->records, LANE_MEDIUM_MAX, res);
+    uint64_t bytes = res->records_bytes ? res->records_bytes : UINT64_MAX;
+    struct slice *l = &s->lanes[lane_of(bytes)];
+    if (bytes <= CONVERT_INLINE && !l->part && lane_has_memory(l)) {
+        convert_start(l, p, ap, res);
+        int rc = convert_step(&l->converter, UINT64_MAX);
         SL_ASSERT(rc == 0);
-        convert_finish(s, ap, res);
+        convert_finish(l, ap, res);
         return 0;
     }
     checked_keep(p, ap, res);
-    part_hold(p, HOLD_SLICE);
-    ready_push(s->r, &s->slice_work);
+    lane_join(l, p);
     return -EAGAIN;
 }
 
-static void slice_begin(struct shard *s, struct part *p)
+static void slice_begin(struct slice *l, struct part *p)
 {
     struct shard_append_part *ap = held_head(p);
-    SL_ASSERT(ap && p->hold == HOLD_SLICE);
-    rules_fill(s, log_get_config(p->log), ap, &s->slice.rules);
-    s->slice.part = p;
+    SL_ASSERT(ap && p->hold == HOLD_SLICE && p->s == l->s);
+    rules_fill(l->s, log_get_config(p->log), ap, &l->rules);
+    l->part = p;
     if (ap->checked) { // to be converted only
-        s->slice.out = *ap->checked;
+        l->out = *ap->checked;
         return;
     }
-    s->slice.out.error = validate_header(&s->slice.rules, ap->records, (size_t)ap->bytes, &s->slice.out);
-    s->slice.walking = !s->slice.out.error;
-    s->slice.ctx.memory_max = s->cfg.compactor.batch_bytes;
-    if (s->slice.walking)
-        s->slice.out.error = validator_begin(&s->slice.v, &s->slice.rules, &s->slice.ctx,
-                                             ap->records + BATCH_RECORDS, &s->slice.out);
+    l->out.error = validate_header(&l->rules, ap->records, (size_t)ap->bytes, &l->out);
+    l->walking = !l->out.error;
+    l->ctx.memory_max = l->s->cfg.compactor.batch_bytes;
+    if (l->walking)
+        l->out.error = validator_begin(&l->v, &l->rules, &l->ctx, ap->records + BATCH_RECORDS, &l->out);
 }
 
-static void slice_end(struct shard *s)
+static void slice_end(struct slice *l)
 {
-    if (s->slice.walking)
-        validator_end(&s->slice.v);
-    if (s->slice.converting)
-        free(convert_end(&s->slice.converter));
-    s->slice.walking = s->slice.converting = false;
-    part_resume(s->slice.part, HOLD_SLICE);
-    s->slice.part = NULL;
-    if (!list_empty(&s->holds[HOLD_SLICE]))
-        ready_push(s->r, &s->slice_work);
+    if (l->walking)
+        validator_end(&l->v);
+    if (l->converting)
+        free(convert_end(&l->converter));
+    l->walking = l->converting = false;
+    part_resume(l->part, HOLD_SLICE);
+    l->part = NULL;
+    lane_wake(l);
 }
 
 // True while there is more to do: the walk, then the conversion.
-static bool slice_step(struct shard *s, struct part *p)
+static bool slice_step(struct slice *l, struct part *p)
 {
     struct shard_append_part *ap = held_head(p);
-    if (s->slice.walking) {
-        if (!s->slice.out.error && validator_step(&s->slice.v, WALK_SLICE) == -EAGAIN)
+    if (l->walking) {
+        if (!l->out.error && validator_step(&l->v, WALK_SLICE) == -EAGAIN)
             return true;
-        validator_end(&s->slice.v);
-        s->slice.walking = false;
+        validator_end(&l->v);
+        l->walking = false;
     }
-    if (!s->slice.converting) {
-        if (!convert_wanted(p, ap, &s->slice.out))
+    if (!l->converting) {
+        if (!convert_wanted(p, ap, &l->out))
             return false;
-        convert_start(p, ap, &s->slice.out);
-        s->slice.converting = true;
-        return true;
+        convert_start(l, p, ap, &l->out);
+        l->converting = true;
     }
-    if (convert_step(&s->slice.converter, CONVERT_SLICE) == -EAGAIN)
+    if (convert_step(&l->converter, CONVERT_SLICE) == -EAGAIN)
         return true;
-    s->slice.converting = false;
-    convert_finish(s, ap, &s->slice.out);
+    l->converting = false;
+    convert_finish(l, ap, &l->out);
     return false;
 }
 
-void append_run_slices(struct ready *w)
+static void lane_run(struct ready *w)
 {
-    struct shard *s = SL_CONTAINER_OF(w, struct shard, slice_work);
-    if (!s->slice.part) {
-        struct list_node *n =
-            s->converted_bytes < CONVERTED_MAX ? list_pop_front(&s->holds[HOLD_SLICE]) : NULL;
+    struct slice *l = SL_CONTAINER_OF(w, struct slice, work);
+    if (!l->part) {
+        struct list_node *n = lane_has_memory(l) ? list_pop_front(&l->queue) : NULL;
         if (!n)
             return; // what is converted and waits for room comes first; converted_drop goes on here
-        slice_begin(s, list_entry(n, struct part, hold_node));
+        slice_begin(l, list_entry(n, struct part, hold_node));
     }
-    struct part *p = s->slice.part;
-    if (slice_step(s, p)) {
-        ready_push(s->r, w);
+    struct part *p = l->part;
+    if (slice_step(l, p)) {
+        ready_push(l->s->r, w);
         return;
     }
-    slice_end(s);
-    checked_keep(p, held_head(p), &s->slice.out);
+    slice_end(l);
+    checked_keep(p, held_head(p), &l->out);
     append_resume(p);
+}
+
+void append_init(struct shard *s)
+{
+    for (struct slice *l = s->lanes; l < s->lanes + LANE_COUNT; l++) {
+        l->s = s;
+        l->work.run = lane_run;
+        list_init(&l->queue);
+    }
+}
+
+void append_destroy(struct shard *s)
+{
+    for (struct slice *l = s->lanes; l < s->lanes + LANE_COUNT; l++) {
+        if (l->walking)
+            validator_end(&l->v);
+        if (l->converting)
+            free(convert_end(&l->converter));
+        decompress_ctx_destroy(&l->ctx);
+        convert_ctx_destroy(&l->convert);
+    }
 }
 
 // ---- order ---------------------------------------------------------------------------------------------------------------
@@ -824,9 +878,8 @@ void append_change_shard(struct part *p, struct shard *to)
     const struct shard_append_part *ap = held_head(p);
     if (!ap || !ap->converted)
         return;
-    p->s->converted_bytes -= ap->converted_bytes;
-    to->converted_bytes += ap->converted_bytes;
-    ready_push(to->r, &p->s->slice_work);
+    converted_subtract(p->s, ap->converted_bytes);
+    converted_add(to, ap->converted_bytes);
 }
 
 void append_fail_all(struct part *p, int16_t error)
@@ -835,8 +888,9 @@ void append_fail_all(struct part *p, int16_t error)
     struct list_node *n;
     if (p->replica && p->replica->follow.bytes)
         follower_fail(p, shortage_now(p->s->r) ? shortage_now(p->s->r) : -ENOSPC);
-    if (p->s->slice.part == p) // a walk in progress reads the head's bytes: it ends first
-        slice_end(p->s);
+    for (struct slice *l = p->s->lanes; l < p->s->lanes + LANE_COUNT; l++)
+        if (l->part == p) // a walk in progress reads the head's bytes: it ends first
+            slice_end(l);
     part_resume(p, HOLD_SLICE);
     while ((n = list_pop_front(&p->held))) {
         struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);

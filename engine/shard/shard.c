@@ -392,7 +392,7 @@ struct shard *shard_create(struct reactor *r, struct store *store, const struct 
         list_init(&s->holds[why]);
     list_init(&s->trims);
     list_init(&s->resends);
-    s->slice_work.run = append_run_slices;
+    append_init(s);
     background_init(s);
     acks_init(s);
     upkeep_init(s);
@@ -565,10 +565,7 @@ void shard_destroy(struct shard *s)
     if (s->journal)
         journal_destroy(s->journal);
     decompress_ctx_destroy(&s->ctx);
-    decompress_ctx_destroy(&s->slice.ctx);
-    if (s->slice.converting)
-        free(convert_end(&s->slice.converter));
-    convert_ctx_destroy(&s->slice.convert);
+    append_destroy(s);
     growth_destroy(&s->growth);
     if (s->cfg.tail_lender)
         lender_set_need(s->cfg.tail_lender, &s->env.claim, LENDER_IDLE);

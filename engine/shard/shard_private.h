@@ -6,6 +6,7 @@
 #include "engine/shard/replica_private.h"
 #include "engine/base/table.h"
 #include "engine/batch/convert.h"
+#include "engine/batch/lane.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/segment/growth.h"
 #include "engine/log/segment/trash.h"
@@ -91,13 +92,13 @@ struct part {
     struct damage *damage;          // NULL: none was suspected
     enum hold hold;                 // only part_hold and part_resume write it
     enum backpressure backpressure; // the cause of HOLD_JOURNAL
-    struct list_node hold_node;     // on shard->holds[hold], unless shard->slice works on the partition
-    uint64_t room_since;            // with HOLD_ROOM: when the oldest append that is held came to wait
-    struct list_node held;          // struct shard_append_part, in arrival order
-    struct list_node waiting;       // struct shard_append_part appended and not yet durable, in order
-    struct list_node replicating;   // those that are durable, and wait for the high watermark (acks.c)
-    struct list_node lagging_node;  // on shard->lagging while there are any
-    struct list_node watches;       // struct watch_node
+    struct list_node hold_node;    // on shard->holds[hold]; with HOLD_SLICE in a lane's queue, until its turn
+    uint64_t room_since;           // with HOLD_ROOM: when the oldest append that is held came to wait
+    struct list_node held;         // struct shard_append_part, in arrival order
+    struct list_node waiting;      // struct shard_append_part appended and not yet durable, in order
+    struct list_node replicating;  // those that are durable, and wait for the high watermark (acks.c)
+    struct list_node lagging_node; // on shard->lagging while there are any
+    struct list_node watches;      // struct watch_node
 };
 
 // One append on its way to the disk: the log's end once group `sequence` is durable.
@@ -108,11 +109,14 @@ struct inflight {
     uint64_t since; // when it was appended
 };
 
-// The one record walk, or conversion, that goes on over several turns. Others of its kind queue with HOLD_SLICE.
+// A lane (lane.h): one record walk, or conversion, that goes on over several turns. Only the large lane walks.
 struct slice {
-    struct part *part; // NULL: free
-    bool walking;      // the validator was begun
-    bool converting;   // the converter was; a short conversion uses it between two turns
+    struct shard *s;
+    struct ready work;
+    struct list_node queue; // parts with HOLD_SLICE that wait for this lane
+    struct part *part;      // NULL: free
+    bool walking;           // the validator was begun
+    bool converting;        // the converter was; a short conversion uses the small lane's between two turns
     struct validator v;
     struct validate_rules rules;
     struct validate_result out;
@@ -249,15 +253,15 @@ struct shard {
     uint64_t overdue_at;
     struct list_node holds[HOLDS]; // parts by their hold, in order
     uint64_t journal_waits_since;
-    bool journal_stays_full; // appends have waited for it in vain, and none has found room since
-    struct ready slice_work;
+    bool journal_stays_full;  // appends have waited for it in vain, and none has found room since
     struct list_node trims;   // DeleteRecords requests that wait for a fiber (upkeep.c)
     uint32_t trimmers;        // fibers that serve them
     struct list_node resends; // batches whose originals are to be searched for (resends.c)
     uint32_t searchers;       // fibers that do so
     uint64_t pinned_tail, pinned_cold, pinned_remote; // bytes of extents that responses hold (pins.h)
     uint64_t converted_bytes;                         // in memory
-    struct slice slice;
+    uint64_t converted_large;                         // the part of those in large batches
+    struct slice lanes[LANE_COUNT];
     struct decompress_ctx ctx;
     struct timer background, expiry, retention, trash, decay, memory_check;
     struct disk_watch disk;
@@ -375,7 +379,8 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp);
 // take any, and the first batch would come after the second.
 void append_expect_first_batches(struct part *p);
 void append_on_room(void *ctx);
-void append_run_slices(struct ready *w);
+void append_init(struct shard *s);
+void append_destroy(struct shard *s);
 void append_change_shard(struct part *p, struct shard *to); // before p->s changes
 bool append_is_marker(const struct shard_append_part *ap);
 // append_at.c

@@ -47,7 +47,8 @@ static void on_response(struct ask *a)
 }
 
 // Sends the batch to each of the first `width` partitions.
-static struct produce *send_batch(struct crowd_client *c, const uint8_t *batch, int32_t width)
+static struct produce *send_over(struct crowd_client *c, struct link *link, const uint8_t *batch,
+                                 int32_t width)
 {
     struct kp_produce_request_partition_produce_data parts[PARTITIONS] = {0};
     struct kp_produce_request_topic_produce_data topic = {
@@ -68,8 +69,19 @@ static struct produce *send_batch(struct crowd_client *c, const uint8_t *batch, 
                           .version = CROWD_PRODUCE_VERSION,
                           .into = &c->arena};
     fiber_wait_add(&p->wait, 1);
-    ask_send(crowd_link(c, 1, KEY_PRODUCE), &p->ask, &request);
+    ask_send(link, &p->ask, &request);
     return p;
+}
+
+static struct produce *send_batch(struct crowd_client *c, const uint8_t *batch, int32_t width)
+{
+    return send_over(c, crowd_link(c, 1, KEY_PRODUCE), batch, width);
+}
+
+static void open_second_link(struct crowd_client *c, struct link *link)
+{
+    link_open(link, c->crowd->reactor, c->name, crowd_host(c, 1), c->crowd->target.port);
+    SL_ASSERT(!link_wait(link));
 }
 
 static void expect(struct run *r, const char *what, int64_t got, int64_t wanted)
@@ -115,8 +127,7 @@ static void configure(struct crowd_client *c, const char *key, const char *value
     struct kp_incremental_alter_configs_response response;
     struct link link;
     struct ask ask;
-    link_open(&link, c->crowd->reactor, c->name, crowd_host(c, 1), c->crowd->target.port);
-    SL_ASSERT(!link_wait(&link));
+    open_second_link(c, &link);
     SL_ASSERT(!ask_wait(&link, &ask, KEY_INCREMENTAL_ALTER_CONFIGS, 1, &request, &response, 0));
     expect(c->crowd->r, "the error code of a configuration change", response.responses->error_code,
            KERR_NONE);
@@ -184,6 +195,41 @@ void script_validation_order(struct progress *p)
         crowd_pass(p->crowd, MS);
     progress_stop(p, 1);
     progress_start(p, 1);
+}
+
+// The offsets show in which order the network thread has finished with two connections' batches.
+static void overtake(struct crowd_client *c, uint32_t first_bytes, uint64_t lead_ns, uint32_t second_bytes)
+{
+    struct link link;
+    open_second_link(c, &link);
+    struct produce *first = send_batch(c, make_batch(c, BATCH_CODEC_ZSTD, first_bytes), 1);
+    fiber_sleep(lead_ns);
+    struct produce *second = send_over(c, &link, make_batch(c, BATCH_CODEC_ZSTD, second_bytes), 1);
+    if (await_response(c, second, KERR_NONE) > await_response(c, first, KERR_NONE))
+        run_fail(c->crowd->r, "a batch of %u bytes has waited for one of %u", second_bytes, first_bytes);
+    link_end(&link);
+}
+
+static void overtake_validation(struct crowd_client *c)
+{
+    overtake(c, 7 << 20, 3 * MS, 200);
+}
+
+// The first batch is validated before the second arrives.
+static void overtake_recompression(struct crowd_client *c)
+{
+    configure(c, "compression.type", "lz4");
+    overtake(c, 7 << 20, 50 * MS, 200);
+    overtake(c, 7 << 20, 50 * MS, 500000);
+    overtake(c, 1000000, 4 * MS, 200);
+}
+
+void script_validation_lanes(struct progress *p)
+{
+    expect(p->r, "the number of prevalidated batches", play(p, overtake_validation, METRIC_PREVALIDATED_USED),
+           2);
+    expect(p->r, "the number of recompressed batches",
+           play(p, overtake_recompression, METRIC_PREVALIDATED_RECOMPRESSED), 6);
 }
 
 // The change comes after the first batch was validated and before the last. It can only get there if the work is done in slices.

@@ -48,6 +48,7 @@ static const struct progress_script SCRIPTS[] = {
 
     // Validation in network threads
     {"validation-order", script_validation_order, {SL_CANARY_PREVALIDATION_OVERTAKEN}},
+    {"validation-lanes", script_validation_lanes, {SL_CANARY_NONE}},
     {"validation-rules", script_validation_rules, {SL_CANARY_PREVALIDATION_STALE}},
     {"validation-damage", script_validation_damage, {SL_CANARY_PREVALIDATION_REFUSES}},
 

@@ -58,6 +58,7 @@ void script_fetch_window(struct progress *p);
 
 // Validation in network threads
 void script_validation_order(struct progress *p);
+void script_validation_lanes(struct progress *p);
 void script_validation_rules(struct progress *p);
 void script_validation_damage(struct progress *p);
 
