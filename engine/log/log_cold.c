@@ -180,9 +180,10 @@ int log_find_cached(struct segment *s, int64_t offset, uint32_t *pos, struct bat
     return find_batch(s, offset, NULL, pos, b);
 }
 
+// Compaction may have removed the stream's offset. A base offset that is too high looks the same, and the batch's check finds it.
 static bool continues(const struct stream *st, const struct batch_info *b)
 {
-    return st->advanced ? b->base_offset == st->offset : batch_info_holds(b, st->offset);
+    return b->base_offset >= st->offset || (!st->advanced && batch_info_holds(b, st->offset));
 }
 
 // Fiber. Where the batch of rd->offset begins: where its stream says, verified there, else by the index.
@@ -199,12 +200,15 @@ static int find_first(struct log *l, struct segment *s, const struct log_read *r
         if (rc && rc != -EBADMSG)
             return rc;
     }
-    *st = (struct stream){.file_id = s->file_id, .offset = rd->offset};
+    *st = (struct stream){.file_id = s->file_id, .offset = rd->offset, .began = rd->offset};
     int rc = log_find_cached(s, rd->offset, pos, b);
-    st->advanced = !rc && *pos == 0; // whoever begins at the beginning goes on
-    stream_widen(l, st);
-    st->pos = st->passed = rc ? 0 : *pos;
-    return rc;
+    if (rc)
+        return rc;
+    st->pos = st->passed = *pos;
+    st->advanced = *pos == 0; // whoever begins at the beginning goes on
+    if (!stream_take_over(l, st, rd->max_bytes))
+        stream_widen(l, st);
+    return 0;
 }
 
 // ---- where a reader goes on -------------------------------------------------------------------------------------------------
@@ -261,6 +265,7 @@ int64_t log_read_end(const struct log_read *rd)
 static void stream_goes_on(struct log *l, struct segment *s, uint32_t pos, const struct log_read *rd,
                            const struct batch_check *check, struct stream *st)
 {
+    st->began = rd->offset;
     st->offset = check->next;
     st->pos = check->pos;
     st->advanced = true;
@@ -269,8 +274,9 @@ static void stream_goes_on(struct log *l, struct segment *s, uint32_t pos, const
         const struct segment *next = log_segment_behind(l, s->base_offset);
         if (!next)
             return;
-        *st = (struct stream){
-            .file_id = next->file_id, .offset = st->offset, .window = st->window, .advanced = true};
+        st->file_id = next->file_id;
+        st->began = st->offset;
+        st->pos = st->passed = st->ahead = 0;
     }
     if (!s->sealed && st->pos >= retained_start(s)) // it has caught up, and needs no share of the read-ahead
         st->window = 0;

@@ -6,6 +6,9 @@
 #include <stdlib.h>
 
 enum { STREAMS_LEAST = 4096, CACHE_PER_STREAM = 128 << 10, STREAMS_PER_LOG = 64 };
+// A fetch may begin inside the responses of so many of a log's newest streams, and is sequential after so many steps. On a log of
+// 100 responses a random reader gets that far once in 25,000 fetches.
+enum { OVERLAP_STREAMS = 8, OVERLAP_STEPS = 4 };
 static const uint64_t IDLE_NS = 10ull * 1000 * 1000 * 1000;
 
 static void unlink_stream(struct stream *st)
@@ -34,15 +37,22 @@ static void give_up(struct stream *st)
     unlink_stream(st);
 }
 
+// A reader that repeats a fetch leaves a second stream, which must not hide its first one. `best` may be NULL.
+static struct stream *longer(struct stream *best, struct stream *st)
+{
+    return best && best->steps >= st->steps ? best : st;
+}
+
 static struct stream *find(const struct log *l, uint64_t file_id, int64_t offset)
 {
+    struct stream *best = NULL;
     list_foreach(n, &l->streams)
     {
         struct stream *st = list_entry(n, struct stream, of_log);
         if (st->offset == offset && st->file_id == file_id)
-            return st;
+            best = longer(best, st);
     }
-    return NULL;
+    return best;
 }
 
 bool stream_look(const struct log *l, uint64_t file_id, int64_t offset, struct stream *out)
@@ -93,13 +103,44 @@ void stream_put(struct log *l, const struct stream *st)
     l->env->streams_ahead += st->window > 0;
 }
 
-void stream_widen(struct log *l, struct stream *st)
+static void widen(const struct log *l, struct stream *st)
 {
     uint32_t first = 2 * cache_extent_bytes(l->env->cache);
-    if (!st->advanced)
-        return;
     // A schema registry reads its topic once, more slowly than any disk, and the cache does not return memory.
     st->window = SL_MIN(st->window && !l->cfg.registry ? 2 * st->window : first, l->env->read_ahead);
+}
+
+void stream_widen(struct log *l, struct stream *st)
+{
+    if (!st->advanced)
+        return;
+    st->steps++;
+    widen(l, st);
+}
+
+bool stream_take_over(struct log *l, struct stream *st, uint32_t max_bytes)
+{
+    struct stream *best = NULL;
+    uint32_t seen = 0;
+    list_foreach(n, &l->streams)
+    {
+        struct stream *old = list_entry(n, struct stream, of_log);
+        if (old->file_id == st->file_id && old->began < st->offset && st->offset < old->offset &&
+            (uint64_t)st->pos + max_bytes > old->pos)
+            best = longer(best, old);
+        if (++seen == OVERLAP_STREAMS)
+            break;
+    }
+    if (!best)
+        return false;
+    st->steps = best->steps + 1;
+    st->passed = best->passed;
+    st->window = best->window;
+    st->ahead = best->ahead;
+    unlink_stream(best);
+    if (st->window || st->advanced || st->steps >= OVERLAP_STEPS)
+        widen(l, st);
+    return true;
 }
 
 void stream_read_ahead(struct log *l, struct segment *s, struct stream *st, uint32_t from)
