@@ -936,18 +936,6 @@ static void append_one(struct shard *s, struct shard_append_part *ap)
     background_start(owner);
 }
 
-// Another thread has written the request, so each line of it is a cache miss here. Those of the next parts overlap with part `i`.
-static void prefetch_behind(const struct shard_append *a, uint32_t i)
-{
-    enum { LINE = 64, BATCH_BYTES = 2048 };
-    const struct shard_append_part *next = &a->parts[i + 1];
-    if (i + 2 < a->n)
-        for (size_t at = 0; at < sizeof(*next); at += LINE)
-            __builtin_prefetch((const uint8_t *)(next + 1) + at, 1);
-    for (int32_t at = 0, end = SL_MIN(next->bytes, (int32_t)BATCH_BYTES); at < end; at += LINE)
-        __builtin_prefetch(next->records + at);
-}
-
 void append_handle(struct shard *s, struct asker from, struct shard_append *a)
 {
     a->from = from;
@@ -956,8 +944,7 @@ void append_handle(struct shard *s, struct asker from, struct shard_append *a)
     a->broken = KERR_NONE;
     a->pending = a->n + 1; // one more, so that the answer cannot leave before all parts were looked at
     for (uint32_t i = 0; i < a->n; i++) {
-        if (i + 1 < a->n && from.reactor != reactor_id(s->r))
-            prefetch_behind(a, i);
+        append_prefetch(s, a, i);
         a->parts[i].req = a;
         append_one(s, &a->parts[i]);
     }

@@ -359,6 +359,10 @@ int16_t shard_check_serves(const struct shard *s, const struct part *p, int32_t 
 // broker refuses it also for a partition that it lets clients read.
 int16_t shard_check_role(const struct shard *s, const struct part *p, int32_t current, bool any_replica);
 
+// append_prefetch.c
+// Before part `i` of the request is appended; `a->from` is set.
+void append_prefetch(struct shard *s, const struct shard_append *a, uint32_t i);
+
 // append.c
 void append_handle(struct shard *s, struct asker from, struct shard_append *a);
 // A partition has one hold at a time. While it is frozen its appends wait as well, with or without one.

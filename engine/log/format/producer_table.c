@@ -7,6 +7,8 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/hash.h"
+#include "engine/base/prefetch.h"
+#include "engine/log/format/producer_prefetch.h"
 #include "engine/log/format/producer_state_private.h"
 
 enum {
@@ -96,6 +98,23 @@ uint32_t producer_table_find(const struct producer_state *s, int64_t producer_id
         if (producer_state_at(s, x->slots[at] - 1)->producer_id == producer_id)
             return x->slots[at] - 1;
     return s->count;
+}
+
+void producer_state_prefetch_slot(const struct producer_state *s, int64_t producer_id)
+{
+    if (s->index.slots)
+        __builtin_prefetch(&s->index.slots[home_of(&s->index, producer_id)]);
+    for (uint32_t i = 0; !s->index.slots && i < s->count; i++)
+        __builtin_prefetch(&s->entries[i]);
+}
+
+void producer_state_prefetch_entry(const struct producer_state *s, int64_t producer_id)
+{
+    const struct producer_index *x = &s->index;
+    // In a hash table this is only the first candidate, because comparing its id would wait for it. An empty slot gives UINT32_MAX.
+    uint32_t index = x->slots ? x->slots[home_of(x, producer_id)] - 1 : producer_table_find(s, producer_id);
+    if (index < s->count)
+        prefetch_range(producer_state_at(s, index), sizeof(struct producer_entry));
 }
 
 // ---- entries ----------------------------------------------------------------------------------------------------------------------
