@@ -98,7 +98,7 @@ def unfair(r: Results, subject: str, load: str) -> list[str]:
 
 def limit(r: Results, subject: str, step: str) -> str | None:
     """What limited the rate in most rounds: "core", "generator", "disk", "waits", or one of the limits of a ramp."""
-    return statistics.mode(row["limit"] for row in rows) if (rows := r.rows(subject, step)) else None
+    return statistics.mode(row.get("limit") for row in rows) if (rows := r.rows(subject, step)) else None
 
 
 def is_lower_bound(r: Results, subject: str, step: str) -> bool:
