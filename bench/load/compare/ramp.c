@@ -305,8 +305,7 @@ static int keep_step(const struct conduct *c, void *arg)
     if (!c->total.ack.count && step.failure == CAPACITY_SUSTAINED && r->order.phase != CAPACITY_WARM)
         return compare_fail(k, p->recorded ? "no batch was due in the measured time: raise duration.s"
                                            : "no record was due in the measured time: raise ramp.step.s");
-    double throttle_s = (double)SL_MAX(c->total.throttle_max_ms, c->drained.throttle_max_ms) / 1e3;
-    r->throttled_until[k->side] = clock_s() + fmin(throttle_s, QUOTA_WINDOW_S);
+    r->throttled_until[k->side] = step.throttled ? clock_s() + QUOTA_WINDOW_S : 0;
     search_add(&r->search, elapsed_s(r), step);
     compare_keep_run(k->result, k->load, k->side, c);
     if (c->failed[CHECK_COMPRESSION][0])
@@ -383,7 +382,7 @@ static int run_step(struct ramp *r)
             k->label, goes_on ? "goes no higher" : "ends");
         return 0;
     }
-    // A quota would charge this step for what the one before has overdrawn.
+    // A quota would charge this step for a burst of the one before, which can last until the end of its window.
     while (clock_s() < r->throttled_until[o->side] && left_s(r) > o->seconds && !load_interrupted())
         usleep(POLL_US);
     compare_await_health(k, fmin(r->session->config->settle_s, HEALTH_SHARE * (left_s(r) - o->seconds)));
