@@ -35,8 +35,8 @@ struct prevalidation {
     struct list_node in_conn, in_stage, in_holders;
     struct req *r;
     void (*send)(struct req *r);
-    // Decompressed bytes of the largest valid batch that is not in its topic's codec. 0: none, or validation is over.
-    uint64_t to_recompress;
+    bool recompresses;     // a valid batch is not in its topic's codec, and validation is not over
+    enum batch_lane lane;  // for that: the last one that any of its batches needs
     bool outgrown;         // batch `at` is too large for the small lane
     uint32_t n, at;        // `at` is the next batch for the present stage
     struct batch *batches; // not in the request's arena, where it could have to wait for response memory
@@ -135,10 +135,10 @@ static void next_batch(struct prevalidator *v, struct stage *stage, struct preva
         queue_in(&v->large.stage, job);
     } else if (++job->at < job->n) {
         queue_in(stage, job);
-    } else if (job->to_recompress) {
-        queue_in(&v->recompressing[lane_of(job->to_recompress)].stage, job);
+    } else if (job->recompresses) {
+        queue_in(&v->recompressing[job->lane].stage, job);
         job->at = 0;
-        job->to_recompress = 0;
+        job->recompresses = false;
     } else {
         release(v, job);
     }
@@ -167,8 +167,10 @@ static uint64_t validate_step(struct prevalidator *v, struct stage *stage, struc
         b->part->prevalidated = &b->out;
     else if (SL_CANARY(PREVALIDATION_REFUSES))
         b->part->withheld = b->out.result.error;
-    if (needs_recompression(b))
-        job->to_recompress = SL_MAX(job->to_recompress, b->out.result.records_bytes);
+    if (needs_recompression(b)) {
+        job->recompresses = true;
+        job->lane = SL_MAX(job->lane, lane_of(b->out.result.records_bytes, b->out.codec, b->out.level));
+    }
     return after - before;
 }
 

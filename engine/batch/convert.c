@@ -13,23 +13,6 @@ void convert_ctx_destroy(struct convert_ctx *x)
     compress_ctx_destroy(&x->out);
 }
 
-void convert_measure(struct decompress_ctx *ctx, const uint8_t *batch, uint64_t most,
-                     struct validate_result *res)
-{
-    struct decompressor d;
-    uint8_t *window = decompress_ctx_window(ctx);
-    if (!window || decompressor_init(&d, ctx, batch_attr_codec(res->info.attributes), batch + BATCH_RECORDS,
-                                     res->info.size - BATCH_RECORDS, most))
-        return;
-    uint64_t bytes = 0;
-    ssize_t n;
-    while ((n = decompressor_next(&d, window, COMPRESS_WINDOW)) > 0)
-        bytes += (uint64_t)n;
-    decompressor_destroy(&d);
-    if (n == 0)
-        res->records_bytes = bytes;
-}
-
 static int16_t refuse(struct converter *v, int rc)
 {
     v->over = true;

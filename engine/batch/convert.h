@@ -27,11 +27,6 @@ struct converter {
 
 void convert_ctx_destroy(struct convert_ctx *x);
 
-// Sets res->records_bytes of a batch whose records were not walked, unless they exceed `most` > 0 bytes or cannot be decompressed.
-// ctx must not be in use.
-void convert_measure(struct decompress_ctx *ctx, const uint8_t *batch, uint64_t most,
-                     struct validate_result *res);
-
 // Starts to convert a batch that was validated without an error: `batch` must not change before convert_end. What res says of
 // the header is to be applied (validate_apply is done here). level: compress.h. limit: most bytes of the new batch. Returns 0
 // or a Kafka error, which res holds too: CORRUPT_MESSAGE if the batch's CRC does not hold. convert_end must be called in any case.

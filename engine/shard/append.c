@@ -618,10 +618,12 @@ static void convert_finish(struct slice *l, struct shard_append_part *ap, const 
 static int append_convert(struct part *p, struct shard_append_part *ap, struct validate_result *res)
 {
     struct shard *s = p->s;
-    if (!res->records_bytes) // record.validation=header
-        convert_measure(&s->ctx, ap->records, LANE_MEDIUM_MAX, res);
+    const struct log_config *c = log_get_config(p->log);
+    // With record.validation=header nothing has measured the records, and the size of compressed ones stays unknown.
+    if (batch_attr_codec(res->info.attributes) == BATCH_CODEC_NONE)
+        res->records_bytes = res->info.size - BATCH_RECORDS;
     uint64_t bytes = res->records_bytes ? res->records_bytes : UINT64_MAX;
-    struct slice *l = &s->lanes[lane_of(bytes)];
+    struct slice *l = &s->lanes[lane_of(bytes, c->codec, c->codec_level)];
     if (bytes <= CONVERT_INLINE && !l->part && lane_has_memory(l)) {
         convert_start(l, p, ap, res);
         int rc = convert_step(&l->converter, UINT64_MAX);

@@ -80,7 +80,22 @@ static void smaller_batches_overtake(struct broker *b)
     overtake(b, BATCH_CODEC_NONE, true);
     overtake(b, BATCH_CODEC_ZSTD, true);
     overtake(b, BATCH_CODEC_NONE, false);
-    overtake(b, BATCH_CODEC_ZSTD, false);
+}
+
+// Each lane keeps a context, and zstd's take tens of megabytes at high levels.
+static void high_levels_of_zstd_have_one_large_context(struct broker *b)
+{
+    struct sent *x = calloc(1, sizeof(*x));
+    open_topic(b, 0, BATCH_CODEC_ZSTD, true);
+    struct log_config c = *log_get_config(t_log(b, 0, 0));
+    for (c.codec_level = 3; c.codec_level <= 4; c.codec_level++) {
+        log_set_config(t_log(b, 0, 0), &c);
+        send_batch(b, x, 0, MEDIUM, BATCH_CODEC_NONE);
+        pass_turns(x, 1, MEDIUM_TURNS / 2);
+        assert_ptr_equal(b->s->lanes[c.codec_level == 3 ? LANE_MEDIUM : LANE_LARGE].part, x->part);
+        expect_responses(b, x, 1, KERR_NONE);
+    }
+    free(x);
 }
 
 static void large_batch_is_not_starved(struct broker *b)
@@ -169,9 +184,8 @@ static void run(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        ENTRY(smaller_batches_overtake),
-        ENTRY(large_batch_is_not_starved),
-        ENTRY(waiting_batches_are_bounded),
+        ENTRY(smaller_batches_overtake),         ENTRY(high_levels_of_zstd_have_one_large_context),
+        ENTRY(large_batch_is_not_starved),       ENTRY(waiting_batches_are_bounded),
         ENTRY(failed_batches_leave_their_lanes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
