@@ -122,6 +122,8 @@ static int check_load(const struct ramp *r)
     const struct compare_config *config = r->session->config;
     const char *why = compare_unsuitable_topic(r->plan, config->alone);
     char err[1024];
+    if (!why && r->plan->ramp_kept_bytes && !strstr(r->plan->topic_config, "retention."))
+        why = "ramp.kept.bytes needs retention: add topic.config=retention.bytes=N or retention.ms=N";
     if (!why && !r->plan->recorded && plan_check(r->plan, err, sizeof(err)))
         why = err;
     if (!why && config->schedules && schedule_fit(config->schedules, r->plan, err, sizeof(err)))
@@ -164,6 +166,11 @@ static void announce(const struct ramp *r, const struct search_rules *rules)
                  room->first.free_bytes < 0 ? "whose free space is unknown (DescribeLogDirs)"
                  : room->first.neighbours   ? "so half of the free space if the brokers share a disk"
                                             : "half of the free space");
+        if (room->bounded)
+            load_say("%s: with ramp.kept.bytes that holds only if retention deletes in time; otherwise a "
+                     "step can fill "
+                     "the disk. Check log.retention.check.interval.ms and file.delete.delay.ms",
+                     contender_of(r, side)->label);
     }
 }
 
@@ -290,6 +297,15 @@ static bool is_crowded(const struct conduct *c)
            c->cost.figures[COST_CORES] + c->cpu_s / fmax(c->seconds, 1e-9) >= CROWDED_SHARE * c->cores;
 }
 
+// A quota would charge the next step for a burst of this one, until the end of its window. But after a whole window it allows ten
+// seconds' worth at once, on which a shorter step would sustain far more than the quota.
+static double quota_wait_s(const struct ramp *r, const struct conduct *c)
+{
+    double throttle_s = (double)SL_MAX(c->total.throttle_max_ms, c->drained.throttle_max_ms) / 1e3;
+    return fmin(r->result.step_s, r->result.round_s) >= QUOTA_WINDOW_S - 1 ? QUOTA_WINDOW_S
+                                                                           : fmin(throttle_s, QUOTA_WINDOW_S);
+}
+
 static int keep_step(const struct conduct *c, void *arg)
 {
     struct contender *k = arg;
@@ -305,7 +321,7 @@ static int keep_step(const struct conduct *c, void *arg)
     if (!c->total.ack.count && step.failure == CAPACITY_SUSTAINED && r->order.phase != CAPACITY_WARM)
         return compare_fail(k, p->recorded ? "no batch was due in the measured time: raise duration.s"
                                            : "no record was due in the measured time: raise ramp.step.s");
-    r->throttled_until[k->side] = step.throttled ? clock_s() + QUOTA_WINDOW_S : 0;
+    r->throttled_until[k->side] = step.throttled ? clock_s() + quota_wait_s(r, c) : 0;
     search_add(&r->search, elapsed_s(r), step);
     compare_keep_run(k->result, k->load, k->side, c);
     if (c->failed[CHECK_COMPRESSION][0])
@@ -375,6 +391,10 @@ static int run_step(struct ramp *r)
     int status = make_room(r, &fits);
     if (status || load_interrupted())
         return 1;
+    if (!fits && is_freeing(r)) { // The time limit has cut the wait for room short.
+        search_stop(&r->search, o->side, CAPACITY_TIME);
+        return 0;
+    }
     if (!fits) {
         bool goes_on = search_refuse(&r->search, CAPACITY_DISK);
         load_say(
@@ -382,7 +402,6 @@ static int run_step(struct ramp *r)
             k->label, goes_on ? "goes no higher" : "ends");
         return 0;
     }
-    // A quota would charge this step for a burst of the one before, which can last until the end of its window.
     while (clock_s() < r->throttled_until[o->side] && left_s(r) > o->seconds && !load_interrupted())
         usleep(POLL_US);
     compare_await_health(k, fmin(r->session->config->settle_s, HEALTH_SHARE * (left_s(r) - o->seconds)));

@@ -107,6 +107,8 @@ def an_interruption_leaves_nothing(ctx, broker):
 def too_little_time_is_refused(ctx, broker):
     _, err = bench(ctx, "-b", broker.bootstrap, "ramp", "partitions=2", "ramp.step.s=600", "ramp.limit.s=60", status=2)
     check("ramp.limit.s" in err, err)
+    _, err = bench(ctx, "-b", broker.bootstrap, "ramp", "partitions=2", "ramp.kept.bytes=1m", status=2)
+    check("ramp.kept.bytes needs retention" in err, err)
     nothing_is_left(ctx, broker)
 
 
