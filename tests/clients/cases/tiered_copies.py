@@ -137,7 +137,8 @@ def beside_the_original(ctx):
     original = ctx.broker(tiering.config(store) | {INTERVAL: 500}, name="beside")
     with_objects(original, ["first", "deleted", "expired", "later"])
     Cli(ctx, original.bootstrap).run("topic", "delete", "first", "-y")
-    wait_gone(store, "first")  # its own first watch is over
+    # Then its own first watch is over. The writer's objects go after the segments, and must not seem to be the copy's victims.
+    wait_until(lambda: not any("/topics/first/" in key for key in store.list()), LIMIT, "all objects of the topic to go", step=0.05)
     original.proc.send_signal(signal.SIGSTOP)
     copy = ctx.broker(tiering.config(store), name="beside-copy", start=False)
     shutil.copytree(original.data, copy.data)
