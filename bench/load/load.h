@@ -23,8 +23,8 @@ struct load {
     // Gets the result, which lives until it returns; returns the exit status. NULL: only create and check the topics.
     int (*done)(const struct conduct *c, void *arg);
     void *arg;
-    bool
-        created; // a topic was created, or may have been: in, by an earlier run of the session; out, or by this one
+    // A topic was created, or may have been. The caller sets it for an earlier run of its session, and load_run for this one.
+    bool created;
     char err[1024]; // out: why `done` was not called
 };
 

@@ -296,8 +296,8 @@ void plot_finish(struct plot *p, struct sbuf *out)
     draw_axis(&c, &c.x);
     draw_axis(&c, &c.y);
     sbuf_printf(out, "<text x=\"%d\" y=\"%d\">%s</text>\n", (LEFT + RIGHT) / 2, HEIGHT - 5, p->x_title);
-    if (p->bound >
-        0) // The label is below the line's right end, where points are rare: the highest rates fail.
+    // The label is below the line's right end, where points are rare: the highest rates fail.
+    if (p->bound > 0)
         sbuf_printf(
             out,
             "<g class=\"bound\"><path d=\"M%d %.1fH%d\"/><text x=\"%d\" y=\"%.1f\">bound: %g</text></g>\n",

@@ -5,8 +5,6 @@
 #include "engine/log/format/producer_prefetch.h"
 #include "engine/log/log_private.h"
 
-enum { BATCH_BYTES = 2048 }; // The copy of a longer batch prefetches for itself.
-
 // These ranges have the fields that an append uses. Another order of the fields would only cost speed.
 static void prefetch_log(const struct log *l)
 {
@@ -53,7 +51,8 @@ static void prefetch_tail(const struct log_prefetch *a)
 {
     const struct extent *e = tail_of(a->log);
     if (e)
-        prefetch_range(e->mem + e->len, SL_MIN(SL_MIN(a->bytes, (uint32_t)BATCH_BYTES), e->cap - e->len));
+        prefetch_range(e->mem + e->len,
+                       SL_MIN(SL_MIN(a->bytes, (uint32_t)LOG_PREFETCH_BYTES), e->cap - e->len));
 }
 
 void log_prefetch(const struct log_prefetch *appends, uint32_t n)

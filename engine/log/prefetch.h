@@ -8,6 +8,10 @@
 
 struct log;
 
+enum {
+    LOG_PREFETCH_BYTES = 2048
+}; // of a batch at most, because the copy of a longer one prefetches for itself
+
 struct log_prefetch {
     const struct log *log;
     int64_t producer_id; // negative: none

@@ -4,8 +4,7 @@
 #include "engine/base/prefetch.h"
 #include "engine/log/prefetch.h"
 
-enum { LOGS_AT_ONCE = 16 };  // What more appends touch would leave the first-level cache before its use.
-enum { BATCH_BYTES = 2048 }; // The copy of a longer batch prefetches for itself.
+enum { LOGS_AT_ONCE = 16 }; // What more appends touch would leave the first-level cache before its use.
 
 static void prefetch_logs(struct shard *s, const struct shard_append_part *parts, uint32_t n)
 {
@@ -29,7 +28,7 @@ static void prefetch_behind(const struct shard_append *a, uint32_t i)
         for (size_t at = 0; at < sizeof(*next); at += PREFETCH_LINE)
             __builtin_prefetch((const uint8_t *)(next + 1) + at, 1);
     if (next->bytes > 0)
-        prefetch_range(next->records, (size_t)SL_MIN(next->bytes, (int32_t)BATCH_BYTES));
+        prefetch_range(next->records, (size_t)SL_MIN(next->bytes, (int32_t)LOG_PREFETCH_BYTES));
 }
 
 void append_prefetch(struct shard *s, const struct shard_append *a, uint32_t i)

@@ -117,10 +117,12 @@ static void rounds_cell(const struct capacity *k, const struct capacity_side *s,
 // one that shows the rate without a bound.
 static const struct capacity_step *shown_step(const struct capacity_side *s)
 {
-    for (uint32_t i = s->steps_n; i-- && !s->typical;)
+    if (s->typical)
+        return s->typical;
+    for (uint32_t i = s->steps_n; i--;)
         if (s->steps[i].phase != CAPACITY_WARM && s->steps[i].failure == CAPACITY_SUSTAINED)
             return &s->steps[i];
-    return s->typical ? s->typical : s->unbounded;
+    return s->unbounded;
 }
 
 static void shown_rate_cell(const struct capacity *k, const struct capacity_side *s, struct sbuf *out)
