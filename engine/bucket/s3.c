@@ -284,7 +284,7 @@ static int send_once(struct call *c, enum s3_verdict *verdict)
                                  .headers = t.headers,
                                  .proxy = c->s3->address.proxy,
                                  .ca_file = c->s3->address.ca_file,
-                                 .connect_ms = CONNECT_MS,
+                                 .connect_ms = c->s3->connect_ms,
                                  .silence_ms = silence_s * c->s3->second_ms << c->timeouts,
                                  .cancel = &j->abandoned,
                                  .body_bytes = j->kind == JOB_PUT ? j->bytes : 0,
@@ -382,6 +382,7 @@ int s3_open(const struct config *cfg, struct store *out, char *err, size_t cap)
     }
     s3_pace_init(&s3->pace);
     s3->second_ms = 1000;
+    s3->connect_ms = CONNECT_MS;
     s3->list_silence_s = (uint32_t)cfg_int(cfg, CFG_SLUICE_TIER_S3_LIST_TIMEOUT_SECONDS);
     *out = (struct store){&driver, s3, 0};
     return 0;

@@ -19,6 +19,7 @@ static struct s3 *open_with(const char *more)
     rig.port = bucket_port_create(rig.bucket, rig.r);
     struct s3 *s3 = store.state;
     s3->second_ms = 60000;
+    s3->connect_ms = 600000;
     return s3;
 }
 
