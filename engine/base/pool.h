@@ -73,6 +73,7 @@ void obj_pool_free(struct obj_pool *p, void *obj);
 #define BUF_POOL_ORDERS      (BUF_POOL_MAX_SHIFT - BUF_POOL_MIN_SHIFT + 1)
 #define BUF_POOL_DECAY_NS    (UINT64_C(1000) * 1000 * 1000)
 #define BUF_POOL_DECAY_SLABS 8u
+#define BUF_POOL_DECAY_AHEAD 120u /* periods */
 
 struct cache_budget;
 struct lender;
@@ -138,7 +139,7 @@ size_t buf_pool_lower(struct buf_pool *p, size_t bytes);
 size_t buf_pool_trim(struct buf_pool *p, size_t keep);
 
 /* Call every BUF_POOL_DECAY_NS. Gives back at most BUF_POOL_DECAY_SLABS of the slabs beyond keep_free that were
- * not needed since the previous call. True: a surplus remains. */
+ * not needed since the previous call, nor will be if the use grows as it has for BUF_POOL_DECAY_AHEAD further calls. True: a surplus remains. */
 bool buf_pool_decay(struct buf_pool *p);
 
 /* Whether `bytes` can be allocated, perhaps in pieces, without a page fault on this thread. Without a prefault thread: whether

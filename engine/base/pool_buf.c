@@ -54,6 +54,7 @@ struct buf_pool {
     uint32_t active;
     uint32_t free_slabs; /* active, and on the top free list */
     uint32_t least_free; /* the lowest free_slabs since buf_pool_decay */
+    uint32_t left_free;  /* the free_slabs that buf_pool_decay left */
     uint32_t ahead_want; /* slabs that should be free, or are being got ready */
     uint32_t ahead_most; /* what ahead_want grows to */
     uint32_t pending;    /* in ahead[] */
@@ -465,11 +466,13 @@ bool buf_pool_shed(struct buf_pool *p)
 
 bool buf_pool_decay(struct buf_pool *p)
 {
-    uint32_t keep = (uint32_t)(buf_keep(p) / BUF_POOL_SLAB);
+    /* A cache that fills again after a deletion would get the same slabs back from the kernel, which clears each of them. */
+    uint32_t growth = p->left_free - SL_MIN(p->left_free, p->free_slabs);
+    uint32_t keep = (uint32_t)(buf_keep(p) / BUF_POOL_SLAB) + growth * BUF_POOL_DECAY_AHEAD;
     uint32_t unused = SL_MIN(SL_MAX(p->least_free, keep) - keep, BUF_POOL_DECAY_SLABS);
     if (unused)
         buf_pool_trim(p, (size_t)(p->free_slabs - unused) * BUF_POOL_SLAB);
-    p->least_free = p->free_slabs;
+    p->least_free = p->left_free = p->free_slabs;
     return buf_has_surplus(p);
 }
 

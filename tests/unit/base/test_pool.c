@@ -436,6 +436,30 @@ static void test_decay(void **state)
     buf_pool_destroy(p);
 }
 
+static void test_decay_spares_what_growth_needs(void **state)
+{
+    enum { SLABS = 60, TAKEN = 20 };
+    int calls = 0;
+    void *taken[TAKEN];
+    struct buf_pool *p = buf_pool_create(&(struct buf_pool_config){
+        .limit = 128 * MIB, .keep_free = 4 * BUF_POOL_SLAB, .on_surplus = count_call, .ctx = &calls});
+    use_slabs(p, SLABS);
+    assert_true(buf_pool_decay(p));
+    for (int i = 0; i < TAKEN; i++) {
+        assert_non_null(taken[i] = buf_pool_alloc(p, BUF_POOL_SLAB));
+        assert_true(buf_pool_decay(p));
+        assert_int_equal(slabs_held(p), SLABS);
+    }
+    assert_true(buf_pool_decay(p)); /* the growth has ended */
+    assert_int_equal(slabs_held(p), SLABS - BUF_POOL_DECAY_SLABS);
+    for (int i = 0; i < TAKEN; i++)
+        buf_pool_free(p, taken[i], BUF_POOL_SLAB);
+    while (buf_pool_decay(p))
+        ;
+    assert_int_equal(slabs_held(p), 4);
+    buf_pool_destroy(p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -449,6 +473,7 @@ int main(void)
         cmocka_unit_test(test_random),
         cmocka_unit_test(test_misuse),
         cmocka_unit_test(test_decay),
+        cmocka_unit_test(test_decay_spares_what_growth_needs),
 #ifdef SL_ASAN
         cmocka_unit_test(test_poison),
 #endif
