@@ -514,6 +514,15 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
     return true;
 }
 
+// Whether the last partition that had to wait again waits for the cache ring.
+static bool ring_has_refused(const struct shard *s)
+{
+    const struct list_node *last = list_last(&s->holds[HOLD_JOURNAL]);
+    return last && list_entry(last, struct part, hold_node)->backpressure == BACKPRESSURE_RING;
+}
+
+// Once the cache ring has refused one batch it refuses all, and reports its next change. Those who waited for it then keep their places
+// without an attempt, or each of its writes would cost one for every waiting partition.
 void append_on_room(void *ctx)
 {
     struct shard *s = ctx;
@@ -524,6 +533,10 @@ void append_on_room(void *ctx)
     struct list_node *n;
     while ((n = list_pop_front(&again))) {
         struct part *p = list_entry(n, struct part, hold_node);
+        if (p->backpressure == BACKPRESSURE_RING && ring_has_refused(s)) {
+            list_push_back(&s->holds[HOLD_JOURNAL], n);
+            continue;
+        }
         part_resume(p, HOLD_JOURNAL);
         append_resume(p);
     }
