@@ -60,6 +60,7 @@
     X(RUN_OPEN_AT_SEAL, "S2: a group is sealed without the last edge of a run")                              \
     X(INLINE_INSIDE_RUN, "S5: the journal leaves out the edge in front of an inline batch")                  \
     X(SMALL_BATCH_NOWHERE, "S2: the journal leaves out a small batch whose block no direct write includes")  \
+    X(FLUSH_OMITS_LAST_EDGE, "S2: the journal leaves out the last, partial block of a deferred run")         \
     X(FORMAT_NOT_RAISED, "S4: the journal names a data format whose builds do not know all its entries")     \
     X(CONFIRM_EARLY, "S2: direct bytes are confirmed before they are synced")                                \
     X(TORN_SEGMENT_KEPT, "S2: a log continues in a segment that is torn below the log start")                \
@@ -105,6 +106,7 @@
     X(RING_LOSS_IGNORED, "S20: cached batches count behind a failed write of the ring")                      \
     X(RING_OVERWRITES, "S20: the ring overwrites batches that are not durable")                              \
     X(RING_REMOVED_EARLY, "S20: a ring's file is removed before its batches are durable")                    \
+    X(RING_LOAN_FREED, "S13: an extent is freed while a write of the cache ring reads it")                   \
     X(RING_NO_HEAD, "S5: the ring lacks the head of a block that its replay rewrites")                       \
     X(RING_NOT_SYNCED, "S5: a start replays the ring without syncing it")                                    \
     X(RING_SYNC_BELIEVED, "S5: a start takes the ring for durable although its write-back had failed")       \

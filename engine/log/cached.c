@@ -4,6 +4,8 @@
 #include "engine/base/canary.h"
 #include "engine/log/log_private.h"
 
+enum { LOANS_MAX = 8 }; // A batch in more extents is copied.
+
 int64_t log_safe_end(const struct log *l)
 {
     const struct cached *c = &l->cached;
@@ -50,6 +52,28 @@ bool cached_admits(struct log *l, const struct log_append *a)
     return enters;
 }
 
+// Lends the ring the extents of a batch that was just published, unless it is to be copied. Returns the number of loans.
+static uint32_t lend(struct log *l, const struct log_mark *at, uint32_t bytes,
+                     struct ring_loan loans[LOANS_MAX])
+{
+    struct log_piece pieces[LOANS_MAX];
+    if (!cache_ring_borrows(l->env->ring, bytes) || segment_count_pieces(at->seg, at->pos, bytes) > LOANS_MAX)
+        return 0;
+    uint32_t n = segment_pieces(at->seg, at->pos, bytes, pieces, LOANS_MAX);
+    for (uint32_t i = 0; i < n; i++) {
+        loans[i] = (struct ring_loan){pieces[i].p, pieces[i].len, pieces[i].ext->cap, pieces[i].ext};
+        if (SL_CANARY(RING_LOAN_FREED))
+            extent_unref(pieces[i].ext);
+    }
+    return n;
+}
+
+void log_on_ring_release(void *holder)
+{
+    if (!SL_CANARY(RING_LOAN_FREED))
+        extent_unref(holder);
+}
+
 void cached_append(struct log *l, const struct log_mark *at, const struct log_append *a, bool joins)
 {
     struct cached *c = &l->cached;
@@ -75,7 +99,9 @@ void cached_append(struct log *l, const struct log_mark *at, const struct log_ap
     bool has_head = !e.head_bytes || segment_peek(at->seg, at->pos - e.head_bytes, head, e.head_bytes);
     SL_ASSERT(has_head);
     c->headed = generation;
-    cache_ring_add(l->env->ring, &c->stream, &e, a->last_offset + 1, joins);
+    struct ring_loan loans[LOANS_MAX];
+    uint32_t loans_n = lend(l, at, a->bytes, loans);
+    cache_ring_add(l->env->ring, &c->stream, &e, loans, loans_n, a->last_offset + 1, joins);
 }
 
 void cached_forget(struct log *l)

@@ -26,6 +26,8 @@ bool log_awaits_ring(struct log *l, uint32_t bytes);
 struct log *log_of_stream(struct ring_stream *s);
 // For cache_ring_owner.lost: what the log has appended counts when it is durable, and is flushed.
 void log_on_ring_lost(struct log *l);
+// For cache_ring_owner.release. The extent may have outlived its log.
+void log_on_ring_release(void *holder);
 
 // For log_append, before it publishes the batch. Whether that will enter the ring.
 bool cached_admits(struct log *l, const struct log_append *a);

@@ -461,6 +461,8 @@ static uint32_t payload_of(const struct jentry *e, struct segment *s, const stru
 {
     uint32_t head = e->bytes, tail = 0, end = e->position + e->bytes;
     bool direct = jentry_held_edges(e, &head, &tail);
+    if (!head && !tail)
+        return 0;
     if (!a) {
         uint32_t n = segment_iov(s, e->position, e->position + head, out, PAYLOAD_PIECES);
         return n + segment_iov(s, end - tail, end, out + n, PAYLOAD_PIECES - n);
@@ -468,6 +470,15 @@ static uint32_t payload_of(const struct jentry *e, struct segment *s, const stru
     out[0] = (struct iovec){.iov_base = a->batch, .iov_len = head};
     out[1] = (struct iovec){.iov_base = a->batch + e->bytes - tail, .iov_len = tail};
     return direct ? 2 : 1;
+}
+
+// Whether later batches of the same flush will lengthen the range over the block in which a deferred batch ends, at `end`. The journal
+// would otherwise copy that edge out of memory which is in no cache, only to drop it.
+static bool flush_covers_end(const struct log *l, const struct direct_choice *way, uint32_t end)
+{
+    uint32_t covered =
+        SL_CANARY(FLUSH_OMITS_LAST_EDGE) ? UINT32_MAX : SL_ALIGN_DOWN(l->appended.pos, (uint32_t)IO_BLOCK);
+    return (way->step == RUN_WAITS || (way->flags & JE_EDGES)) && end % IO_BLOCK && end < covered;
 }
 
 uint64_t log_journal_batch(struct log *l, const struct log_mark *at, const struct batch_info *b,
@@ -488,9 +499,14 @@ uint64_t log_journal_batch(struct log *l, const struct log_mark *at, const struc
     e.slack_ns = way.slack_ns;
     e.background = background;
     e.patient = a && (a->patient || a->cached) && (way.flags == JE_INLINE || background);
+    enum journal_run_step step = way.step;
+    if (!a && flush_covers_end(l, &way, at->pos + b->size)) {
+        jentry_omit_tail(&e);
+        step = step == RUN_WAITS ? RUN_GROWS : step;
+    }
     struct iovec iov[PAYLOAD_PIECES];
     uint32_t n = payload_of(&e, s, a, iov);
-    uint64_t sequence = journal_add_batch(l->env->journal, &l->run, way.step, &e, iov, n);
+    uint64_t sequence = journal_add_batch(l->env->journal, &l->run, step, &e, iov, n);
     if (way.flags & JE_EDGES)
         direct_add(l, s, way.step, at->pos, b->size, at->offset, e.last_offset + 1, sequence);
     return sequence;

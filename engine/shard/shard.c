@@ -279,6 +279,7 @@ static void ring_open(struct shard *s)
                                            .lost = on_ring_lost,
                                            .stalled = on_ring_stalled,
                                            .changed = on_ring_changed,
+                                           .release = log_on_ring_release,
                                            .failed = on_ring_failed};
     s->env.ring = cache_ring_create(s->r, &s->cfg.ring, &s->cfg.journal, s->store, &owner);
     reactor_count(s->r, METRIC_CACHE_RING_BYTES, s->cfg.ring.bytes);

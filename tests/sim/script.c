@@ -57,6 +57,11 @@ static void delay_commits(uint64_t ns)
     sim_world_faults(script.r->w)->writes_wait_until = sim_now_ns(script.r->w) + ns;
 }
 
+static void delay_ring(uint64_t ns)
+{
+    sim_world_faults(script.r->w)->ring_waits_until = sim_now_ns(script.r->w) + ns;
+}
+
 static void fill_disk(void)
 {
     sim_world_faults(script.r->w)->enospc = ALWAYS_PPM; // deletions do not help
@@ -87,7 +92,7 @@ void script_heal(void)
 {
     struct sim_faults *f = sim_world_faults(script.r->w);
     f->eio_read = f->lost_sync = f->enospc = 0;
-    f->writes_wait_until = 0;
+    f->writes_wait_until = f->ring_waits_until = 0;
 }
 
 static void end(void)
@@ -105,6 +110,7 @@ static const struct action {
     {"within", .timed = wait_up_to},
     {"hold", .timed = hold},
     {"delay-commits", .timed = delay_commits},
+    {"delay-ring", .timed = delay_ring},
     {"fill-disk", .plain = fill_disk},
     {"fail-reads", .plain = fail_reads},
     {"lose-syncs", .plain = lose_syncs},

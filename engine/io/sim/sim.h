@@ -56,7 +56,8 @@ struct sim_faults {
     uint32_t zc_refused;                    // a zero-copy send finds no memory that it may lock: -ENOMEM
     uint32_t stall;                         // a reactor is not run for up to stall_ns after a turn
     uint64_t stall_ns;
-    uint64_t writes_wait_until;                   // no synced write ends before this time (sim_now_ns)
+    uint64_t writes_wait_until; // no synced write ends before this time (sim_now_ns)
+    uint64_t ring_waits_until;  // the same for a cache ring, as when the kernel throttles its writes
     uint32_t garbage_in_flight, garbage_unsynced; // at a power cut, per sector
     uint32_t unreadable;                          // of those, how many are -EIO instead of random bytes
 };

@@ -123,6 +123,8 @@ static void launch(struct sim_op *o, const struct sim_latency *l, void (*land)(s
     uint64_t ns = sim_latency(o->w, STREAM_DISK, l);
     if (!o->to_cache)
         ns += queue_ns(o) + (o->changes ? o->changes->slow_ns : 0);
+    else if (o->ino->is_ring && o->w->cfg.faults.ring_waits_until > o->w->now)
+        ns += o->w->cfg.faults.ring_waits_until - o->w->now;
     sim_event_at(o->w, &o->ev, o->w->now + ns, land_unless_frozen);
 }
 

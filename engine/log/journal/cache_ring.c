@@ -6,6 +6,7 @@
 #include "engine/base/must.h"
 #include "engine/base/point.h"
 #include "engine/base/time_units.h"
+#include "engine/log/journal/cache_ring_buffer.h"
 
 #include <string.h>
 
@@ -13,6 +14,8 @@
 enum { ENTRY_SHARE = 4, QUEUE_SHARE = 16 };
 // After so long without the end of a write, the journal is the better way. A busy disk alone delays ext4's writes by less.
 enum { STALL_MS = 250 };
+// Smaller batches cost less to copy than to lend. A write that hangs keeps its loans, so those pin only a fraction of the ring's bytes.
+enum { LOAN_MIN = 4 << 10, PINNED_SHARE = 4 };
 
 struct ring_hold {
     struct list_node in_ring, in_stream;
@@ -25,6 +28,7 @@ struct ring_mark {
     struct ring_stream *stream; // NULL: it was forgotten
     int64_t end_offset;
     uint64_t bytes;
+    const void *holder; // of its last loan
 };
 
 // Entries that follow each other in one file.
@@ -33,7 +37,8 @@ struct ring_write {
     struct ring_file *file;
     uint64_t number, at; // `at`: bytes into the file
     size_t done;
-    struct sbuf entries;
+    struct ring_buffer entries;
+    uint64_t pinned; // its part of cache_ring.pinned
     struct ring_mark *marks;
     uint32_t marks_n, marks_cap;
 };
@@ -160,7 +165,7 @@ static struct ring_write *open_write(struct cache_ring *ring)
 {
     struct ring_write *w = write_of(list_last(&ring->writes));
     bool in_flight = ring->flying && w == write_of(list_first(&ring->writes));
-    if (w && !in_flight && w->file == ring->current && w->at + w->entries.len == head_in_file(ring))
+    if (w && !in_flight && w->file == ring->current && w->at + w->entries.bytes == head_in_file(ring))
         return w;
     w = write_of(list_pop_front(&ring->spare_writes));
     if (!w)
@@ -189,8 +194,23 @@ static void hold(struct cache_ring *ring, struct ring_stream *s, int64_t end_off
     h->end_offset = end_offset;
 }
 
+bool cache_ring_borrows(const struct cache_ring *ring, uint32_t bytes)
+{
+    return bytes >= LOAN_MIN && ring->pinned < ring->cfg.bytes / PINNED_SHARE;
+}
+
+// A stream's batches follow each other in memory, so a holder counts once in a write.
+static void count_pinned(struct cache_ring *ring, struct ring_write *w, struct ring_mark *m,
+                         const struct ring_loan *loan)
+{
+    uint32_t bytes = m->holder == loan->holder ? 0 : loan->holder_bytes;
+    m->holder = loan->holder;
+    w->pinned += bytes;
+    ring->pinned += bytes;
+}
+
 void cache_ring_add(struct cache_ring *ring, struct ring_stream *s, const struct ring_entry *e,
-                    int64_t end_offset, bool joins)
+                    const struct ring_loan *loans, uint32_t loans_n, int64_t end_offset, bool joins)
 {
     uint64_t size = ring_entry_size(e->head_bytes, e->bytes);
     SL_ASSERT(fits(ring, size));
@@ -199,10 +219,7 @@ void cache_ring_add(struct cache_ring *ring, struct ring_stream *s, const struct
     SL_POINT_IF(skipped_before(ring, size), "ring-wrapped");
     ring->head += skipped_before(ring, size);
     struct ring_write *w = open_write(ring);
-    if (sbuf_reserve(&w->entries, size))
-        sl_panic("shard %u: out of memory for the cache ring", ring->journal->shard);
-    ring_entry_encode(e, &ring->journal->life, (uint8_t *)w->entries.data + w->entries.len);
-    w->entries.len += size;
+    ring_buffer_add(&w->entries, e, &ring->journal->life, loans, loans_n);
     if (s->write != w->number) {
         MUST_ROOM(w->marks, w->marks_n, w->marks_cap);
         s->write = w->number;
@@ -211,6 +228,8 @@ void cache_ring_add(struct cache_ring *ring, struct ring_stream *s, const struct
     }
     w->marks[s->mark].end_offset = end_offset;
     w->marks[s->mark].bytes += e->bytes;
+    for (uint32_t i = 0; i < loans_n; i++)
+        count_pinned(ring, w, &w->marks[s->mark], &loans[i]);
     hold(ring, s, end_offset, joins);
     ring->head += size;
     ring->queued_bytes += size;
@@ -220,7 +239,7 @@ void cache_ring_add(struct cache_ring *ring, struct ring_stream *s, const struct
 // ---- writing ------------------------------------------------------------------------------------------------------------
 static void write_free(struct ring_write *w)
 {
-    sbuf_free(&w->entries);
+    ring_buffer_free(&w->entries);
     free(w->marks);
     free(w);
 }
@@ -241,9 +260,11 @@ static void write_end(struct cache_ring *ring, bool written)
     list_remove(&w->node);
     ring->waits_since = reactor_now(ring->r);
     ring->stalled = false;
-    ring->queued_bytes -= w->entries.len;
+    ring->queued_bytes -= w->entries.bytes;
+    ring->pinned -= w->pinned;
     w->file->writes--;
-    w->entries.len = w->done = w->marks_n = 0;
+    ring_buffer_clear(&w->entries, &ring->owner);
+    w->pinned = w->done = w->marks_n = 0;
     if (list_first(&ring->spare_writes) == list_last(&ring->spare_writes))
         list_push_back(&ring->spare_writes, &w->node);
     else
@@ -298,7 +319,7 @@ static void on_written(struct io_op *op, int32_t res)
     } else {
         cache_ring_break(w->file, res && res != -EINTR ? res : -ENOSPC);
     }
-    if (w->done == w->entries.len) // still in flight, so that no entry is added to it
+    if (w->done == w->entries.bytes) // still in flight, so that no entry is added to it
         write_end(ring, true);
     ring->flying = false;
 }
@@ -312,12 +333,12 @@ bool cache_ring_flush(struct cache_ring *ring)
         write_end(ring, false);
         return true;
     }
+    uint32_t n = ring_buffer_iov(&w->entries, w->done, ring->iov, RING_IOV_MAX);
     ring->flying = true;
     ring->op = (struct io_op){.done = on_written};
     reactor_count(ring->r, METRIC_CACHE_RING_WRITES, 1);
     // On the reactor a buffered write could wait for a frozen file system, or for its journal.
-    io_write(reactor_io(ring->r), &ring->op, w->file->handle, w->entries.data + w->done,
-             (uint32_t)(w->entries.len - w->done), w->at + w->done, IO_WRITE_BUSY);
+    io_writev(reactor_io(ring->r), &ring->op, w->file->handle, ring->iov, n, w->at + w->done, IO_WRITE_BUSY);
     return true;
 }
 
@@ -352,6 +373,7 @@ void cache_ring_destroy(struct cache_ring *ring)
     if (!ring)
         return;
     SL_ASSERT(list_empty(&ring->holds));
+    list_foreach(n, &ring->writes) ring_buffer_clear(&write_of(n)->entries, &ring->owner);
     list_splice_back(&ring->spare_writes, &ring->writes);
     cache_ring_free_spares(ring);
     timer_cancel(ring->r, &ring->stall);

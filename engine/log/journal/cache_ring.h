@@ -26,6 +26,14 @@ struct ring_stream {
     uint32_t mark;          // and its place among the streams of that write
 };
 
+// A piece of a batch that the ring writes from where its log has it. The bytes must not change until cache_ring_owner.release.
+struct ring_loan {
+    const uint8_t *p;
+    uint32_t len;
+    uint32_t holder_bytes; // the memory that stays allocated meanwhile
+    void *holder;          // has a reference for this piece
+};
+
 // None is called from inside a call of the owner.
 struct cache_ring_owner {
     void *ctx;
@@ -37,6 +45,8 @@ struct cache_ring_owner {
     void (*stalled)(void *ctx, struct ring_stream *s);
     // cache_ring_has_room or cache_ring_keeps may have another result.
     void (*changed)(void *ctx);
+    // Drops the reference of a loan. Memory only.
+    void (*release)(void *holder);
     // A file operation has failed, and not for a shortage (S8).
     void (*failed)(void *ctx, int err);
 };
@@ -56,9 +66,12 @@ void ring_stream_init(struct ring_stream *s);
 bool cache_ring_takes(const struct cache_ring *ring, uint32_t bytes);
 // For such a batch. False: owner.changed follows. Until then smaller batches get no room either, so that they cannot starve it.
 bool cache_ring_has_room(struct cache_ring *ring, uint32_t bytes);
-// Requires both. Copies the entry, and holds it until `end_offset` is released. `joins`: it shares the stream's newest hold.
+// Whether a batch of so many bytes should be lent to the ring, which saves a copy.
+bool cache_ring_borrows(const struct cache_ring *ring, uint32_t bytes);
+// Requires cache_ring_takes and cache_ring_has_room. Adds the entry, and holds it until `end_offset` is released. `joins`: it shares the
+// stream's newest hold. The batch is copied, unless there are loans: those must have the same bytes.
 void cache_ring_add(struct cache_ring *ring, struct ring_stream *s, const struct ring_entry *e,
-                    int64_t end_offset, bool joins);
+                    const struct ring_loan *loans, uint32_t loans_n, int64_t end_offset, bool joins);
 // The stream's batches below `offset` are durable.
 void cache_ring_release(struct cache_ring *ring, struct ring_stream *s, int64_t offset);
 // The stream is as after ring_stream_init, and the owner hears no more of its earlier batches.

@@ -24,15 +24,16 @@ enum ring_field {
 };
 SL_STATIC_ASSERT(R_RESETS + 4 == RING_ENTRY_HEADER && RING_ENTRY_HEADER % RING_ALIGN == 0, "no holes");
 
-static uint32_t entry_crc(const uint8_t *entry, uint32_t head_bytes, const struct sl_uuid *life)
+static uint32_t entry_crc(const uint8_t *entry, uint32_t head_bytes, const uint8_t *batch,
+                          const struct sl_uuid *life)
 {
-    return crc32c(jgroup_crc_seed(life), entry + R_BYTES,
-                  RING_ENTRY_HEADER - R_BYTES + (size_t)head_bytes + BATCH_ATTRIBUTES);
+    uint32_t crc =
+        crc32c(jgroup_crc_seed(life), entry + R_BYTES, RING_ENTRY_HEADER - R_BYTES + (size_t)head_bytes);
+    return crc32c(crc, batch, BATCH_ATTRIBUTES);
 }
 
-void ring_entry_encode(const struct ring_entry *e, const struct sl_uuid *life, uint8_t *out)
+size_t ring_entry_encode_front(const struct ring_entry *e, const struct sl_uuid *life, uint8_t *out)
 {
-    le64_store(out + ring_entry_size(e->head_bytes, e->bytes) - RING_ALIGN, 0);
     memcpy(out, ring_marker(life), RING_MARKER_BYTES);
     le32_store(out + R_BYTES, e->bytes);
     memcpy(out + R_TOPIC, e->topic_id.b, sizeof(e->topic_id.b));
@@ -46,8 +47,15 @@ void ring_entry_encode(const struct ring_entry *e, const struct sl_uuid *life, u
     le32_store(out + R_RESETS, e->resets);
     if (e->head_bytes)
         memcpy(out + RING_ENTRY_HEADER, e->head, e->head_bytes);
-    memcpy(out + RING_ENTRY_HEADER + e->head_bytes, e->batch, e->bytes);
-    le32_store(out + R_CRC, entry_crc(out, e->head_bytes, life));
+    le32_store(out + R_CRC, entry_crc(out, e->head_bytes, e->batch, life));
+    return RING_ENTRY_HEADER + (size_t)e->head_bytes;
+}
+
+void ring_entry_encode(const struct ring_entry *e, const struct sl_uuid *life, uint8_t *out)
+{
+    size_t front = ring_entry_encode_front(e, life, out);
+    le64_store(out + ring_entry_size(e->head_bytes, e->bytes) - RING_ALIGN, 0);
+    memcpy(out + front, e->batch, e->bytes);
 }
 
 // The CRCs say that it was written so. This says that recovery can compute with it.
@@ -81,10 +89,10 @@ uint64_t ring_entry_decode(struct ring_entry *e, const struct sl_uuid *life, con
     uint64_t covered = (uint64_t)RING_ENTRY_HEADER + e->head_bytes + BATCH_ATTRIBUTES;
     if (n < covered) // the batch's length is believed only after the CRC
         return covered;
-    if (le32_load(p + R_CRC) != entry_crc(p, e->head_bytes, life))
-        return 0;
     e->head = p + RING_ENTRY_HEADER;
     e->batch = e->head + e->head_bytes;
+    if (le32_load(p + R_CRC) != entry_crc(p, e->head_bytes, e->batch, life))
+        return 0;
     uint64_t size = ring_entry_size(e->head_bytes, e->bytes);
     return size > n || is_sound(e) ? size : 0;
 }

@@ -48,6 +48,8 @@ static inline uint64_t ring_entry_size(uint32_t head_bytes, uint32_t bytes)
 
 // `out` takes ring_entry_size bytes.
 void ring_entry_encode(const struct ring_entry *e, const struct sl_uuid *life, uint8_t *out);
+// The same up to where the batch begins. Returns those bytes.
+size_t ring_entry_encode_front(const struct ring_entry *e, const struct sl_uuid *life, uint8_t *out);
 // Looks for an entry of that run at `p`, where there are `n` bytes. 0: there is none. Up to `n`: the size of the entry, which is verified
 // with its batch; `e` points into `p`. More: it takes at least so many bytes to tell.
 uint64_t ring_entry_decode(struct ring_entry *e, const struct sl_uuid *life, const uint8_t *p, size_t n);

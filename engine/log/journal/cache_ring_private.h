@@ -4,6 +4,8 @@
 
 #include "engine/log/journal/cache_ring.h"
 
+enum { RING_IOV_MAX = 1024 }; // IOV_MAX of Linux
+
 struct ring_file {
     struct cache_ring *ring; // NULL: the slot is free
     io_file handle;          // -1: not open yet
@@ -28,6 +30,7 @@ struct cache_ring {
     uint64_t reported;      // held bytes, as the gauge has them
     struct list_node writes, spare_writes;
     uint64_t writes_made, queued_bytes;
+    uint64_t pinned;      // bytes of memory that the loans of all `writes` keep allocated
     uint64_t wanted;      // bytes of the largest entry that waits for room; 0: none does
     uint64_t rests_until; // monotonic ns: after a shortage it takes no batch before
     uint64_t waits_since; // monotonic ns: since when the first of `writes` has been that
@@ -35,6 +38,7 @@ struct cache_ring {
     struct timer stall;
     struct ready notify;
     struct io_op op;
+    struct iovec iov[RING_IOV_MAX]; // of `op`
 };
 
 // The position of the oldest hold, or `head`.

@@ -242,6 +242,8 @@ enum journal_run_step {
     RUN_WAITS, // it lies inside the block behind that range: it is inline, unless a later batch of its group completes the block
     RUN_GROWS, // it lengthens the range
 };
+// Leaves out the batch's bytes in the block in which it ends, because its range includes that block. An inline batch must lie inside it.
+void jentry_omit_tail(struct jentry *e);
 // As journal_add, for all batches of a log. With RUN_GROWS the journal leaves out what the batches before this one in the open
 // group have of its first block.
 uint64_t journal_add_batch(struct journal *j, struct journal_run *run, enum journal_run_step step,

@@ -21,12 +21,16 @@ struct jheld {
     uint8_t payload[]; // the partial blocks, or all of an inline batch
 };
 
-// Puts a held entry into the group. `end_in_range`: the range includes the block in which the batch ends, so the entry omits
-// the bytes in that block. For an inline batch those are all.
+void jentry_omit_tail(struct jentry *e)
+{
+    e->flags = (e->flags & JE_INLINE ? JE_EDGES | JE_HEADLESS : e->flags) | JE_TAILLESS;
+}
+
+// Puts a held entry into the group. `end_in_range`: the range includes the block in which the batch ends.
 static void release(struct journal *j, struct jheld *h, bool end_in_range)
 {
     if (end_in_range)
-        h->e.flags = (h->e.flags & JE_INLINE ? JE_EDGES | JE_HEADLESS : h->e.flags) | JE_TAILLESS;
+        jentry_omit_tail(&h->e);
     const struct iovec payload = {.iov_base = h->payload, .iov_len = jentry_payload_len(&h->e)};
     list_remove(&h->node);
     j->open->held -= h->reserved;

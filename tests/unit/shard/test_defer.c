@@ -66,14 +66,19 @@ static void for_seeds(unsigned n, void (*fn)(struct broker *b))
     }
 }
 
-static void survives_a_power_failure(struct broker *b, void (*load)(struct broker *b))
+static void survives_a_crash(struct broker *b, void (*load)(struct broker *b), bool power)
 {
     t_boot_ok(b);
     t_run(b, load);
-    t_crash(b, true);
+    t_crash(b, power);
     t_boot_ok(b);
     t_run(b, verify);
     assert_int_equal(t_stop(b), 0);
+}
+
+static void survives_a_power_failure(struct broker *b, void (*load)(struct broker *b))
+{
+    survives_a_crash(b, load, true);
 }
 
 // ---- the deadline -----------------------------------------------------------------------------------------------------------
@@ -382,6 +387,74 @@ static void metrics_show_a_full_ring(void **state)
     for_seeds(sample_of(2, 8), small_ring_on_slow_disk);
 }
 
+// ---- appends that wait for the ring -----------------------------------------------------------------------------------------
+enum { CROWD = 240 };
+
+// All of its appends are in flight at once.
+static void produce_crowd(struct broker *b, uint32_t value)
+{
+    struct t_append *x = calloc(CROWD, sizeof(*x));
+    for (uint32_t i = 0, n; i < CROWD; i++) {
+        uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = value, .timestamp = 1}, &n);
+        t_append_start(b, &x[i], CACHED, (int32_t)(i % T_PARTS), batch, n, 1, -1);
+    }
+    for (uint32_t i = 0; i < CROWD; i++)
+        assert_int_equal(t_append_end(b, &x[i]), 0);
+    free(x);
+}
+
+// Each batch fills what may wait for a write of the ring, so each is admitted alone while all other partitions wait.
+static void crowd_ring(struct broker *b)
+{
+    const struct log_config c = deferring(HOUR);
+    open_cached(b, T_PARTS, &c);
+    produce_crowd(b, (uint32_t)b->cfg.ring.bytes / 15);
+    assert_in_range(metric_get(b->metrics, METRIC_CACHE_RING_WAITS), CROWD / 2, 2 * CROWD);
+}
+
+static void crowded_ring(struct broker *b)
+{
+    b->cfg.ring.bytes = 1 << 20;
+    survives_a_crash(b, crowd_ring, false); // its newest records are only in the ring
+}
+
+static void waiting_partitions_are_not_all_tried_again(void **state)
+{
+    for_seeds(sample_of(2, 8), crowded_ring);
+}
+
+// The journal takes over, the topic is deleted, and another one reuses its memory. The simulator fails a write whose bytes change.
+static void hang_ring(struct broker *b)
+{
+    const struct log_config c = deferring(HOUR), synced = t_log_config();
+    struct buf_pool_stats before, pinned, after;
+    buf_pool_get_stats(b->s->env.tail_pool, &before);
+    open_cached(b, T_PARTS, &c);
+    sim_world_faults(b->w)->ring_waits_until = sim_now_ns(b->w) + 60 * T_SECOND;
+    produce_crowd(b, 4096 + any_size(b, 60000));
+    assert_int_equal(t_delete(b, CACHED), 0);
+    assert_int_equal(t_open(b, SYNCED, "synced", 1, &synced), 0);
+    for (uint32_t i = 0; i < CROWD; i++)
+        produce(b, SYNCED, 0, 60000);
+    assert_int_equal(t_delete(b, SYNCED), 0);
+    fiber_sleep(T_SECOND);
+    buf_pool_get_stats(b->s->env.tail_pool, &pinned);
+    assert_in_range(pinned.in_use - before.in_use, 1, b->cfg.ring.bytes / 4 + (1 << 20));
+    fiber_sleep(60 * T_SECOND);
+    buf_pool_get_stats(b->s->env.tail_pool, &after);
+    assert_int_equal(after.in_use, before.in_use);
+}
+
+static void hanging_ring(struct broker *b)
+{
+    survives_a_power_failure(b, hang_ring);
+}
+
+static void a_write_that_hangs_keeps_its_extents(void **state)
+{
+    for_seeds(sample_of(3, 20), hanging_ring);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -393,6 +466,8 @@ int main(void)
         cmocka_unit_test(bounded_without_flush_ms),
         cmocka_unit_test(flushed_by_a_new_file_and_a_half_full_ring),
         cmocka_unit_test(metrics_show_a_full_ring),
+        cmocka_unit_test(waiting_partitions_are_not_all_tried_again),
+        cmocka_unit_test(a_write_that_hangs_keeps_its_extents),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
