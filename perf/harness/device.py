@@ -7,8 +7,6 @@ import subprocess
 import time
 from typing import Any
 
-from . import proc
-
 Result = dict[str, Any]
 
 
@@ -18,7 +16,6 @@ class Sample:
 
     at: float
     cpu_s: float
-    dirty: int  # bytes of the machine's page cache that are not on their disk yet
     writes: int = 0
     written: int = 0
     flushes: int = 0
@@ -28,7 +25,7 @@ class Sample:
 
 
 def sample_directory(directory: pathlib.Path, cpu_s: float = 0) -> Sample:
-    now = Sample(time.monotonic(), cpu_s, proc.dirty_bytes())
+    now = Sample(time.monotonic(), cpu_s)
     device = directory.stat().st_dev
     path = pathlib.Path(f"/sys/dev/block/{os.major(device)}:{os.minor(device)}/stat")
     if path.exists():

@@ -45,12 +45,6 @@ def written_bytes(pid: int) -> int:
     return fields(f"/proc/{pid}/io")["write_bytes"]
 
 
-def dirty_bytes() -> int:
-    """Of the machine's page cache, what is not on its disk yet."""
-    memory = fields("/proc/meminfo")
-    return (memory["Dirty"] + memory["Writeback"]) << 10
-
-
 class Machine:
     """How all CPUs, or one, have spent their time since this object was made: until now, or until another was."""
 

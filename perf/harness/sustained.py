@@ -95,13 +95,12 @@ class Broker(Nodes):
         self.evict(topic)
 
     def steady(self, args: list[str], seconds: float, warm_s: float) -> Json:
-        """Kafka's `stored_mb_per_s` leaves out what the page cache gained in the window."""
         with self.load(*args, f"warmup.s={warm_s:.3f}", f"duration.s={seconds:.3f}", progress=True) as load:
             samples = [(in_warm_up, self.sample()) for in_warm_up in load.seconds()]
             raw = load.result()
         first, last = [s for in_warm_up, s in samples if in_warm_up][-1], samples[-1][1]
-        made, gained = raw["produced"], (last.dirty - first.dirty) * self.kafka
+        made = raw["produced"]
         return device.costs(first, last, made["bytes"]) | {
-            "mb_per_s": made["mb_per_s"], "stored_mb_per_s": max(made["bytes"] - gained, 0) / 1e6 / raw["seconds"],
+            "mb_per_s": made["mb_per_s"],
             "read_mb_per_s": raw["consumed"]["catchup_mb_per_s"] or None, "late_ms": raw["generator_late"] and raw["late_us"]["p99"] / 1e3,
             **{name: raw[f"{name}_us"] for name in ("latency", "e2e") if raw[f"{name}_us"]["count"]}}
