@@ -139,7 +139,8 @@ size_t buf_pool_lower(struct buf_pool *p, size_t bytes);
 size_t buf_pool_trim(struct buf_pool *p, size_t keep);
 
 /* Call every BUF_POOL_DECAY_NS. Gives back at most BUF_POOL_DECAY_SLABS of the slabs beyond keep_free that were
- * not needed since the previous call, nor will be if the use grows as it has for BUF_POOL_DECAY_AHEAD further calls. True: a surplus remains. */
+ * not needed since the previous call, nor will be if the use grows as it has for BUF_POOL_DECAY_AHEAD further calls.
+ * True: a surplus remains. */
 bool buf_pool_decay(struct buf_pool *p);
 
 /* Whether `bytes` can be allocated, perhaps in pieces, without a page fault on this thread. Without a prefault thread: whether

@@ -115,7 +115,7 @@ struct s3 {
     struct s3_credentials *credentials;
     struct s3_pace pace;
     uint32_t second_ms;  // the unit of its timeouts, which tests shorten
-    uint32_t connect_ms; // for a connection and its TLS handshake, which includes parsing the trusted certificates
+    uint32_t connect_ms; // for a connection with its TLS handshake
     uint32_t list_silence_s;
     _Atomic bool
         never_continues; // the store has taken an upload without the `100 Continue` that it was asked for

@@ -130,7 +130,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_RUN_OPEN_AT_SEAL] = "--with direct",
     [SL_CANARY_INLINE_INSIDE_RUN] = "--with direct",
     [SL_CANARY_SMALL_BATCH_NOWHERE] = "--with direct",
-    [SL_CANARY_FLUSH_OMITS_LAST_EDGE] = RING SET("flush-ms=10,max-batch=6000,writeback-ms=1000,lives=4") SCRIPT("serving,wait=100,power-cut"),
+    [SL_CANARY_FLUSH_OMITS_LAST_EDGE] = RING SET("flush-ms=10,max-batch=6000,writeback-ms=1000,lives=4")
+        SCRIPT("serving,wait=100,power-cut"),
     [SL_CANARY_FORMAT_NOT_RAISED] = "--with direct",
     [SL_CANARY_CONFIRM_EARLY] = "--with direct",
     [SL_CANARY_TORN_SEGMENT_KEPT] = CACHING TORN ONE_LOG
@@ -194,8 +195,8 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
         SET("max-batch=6000,consumers=0,lives=16") SCRIPT("ring-written,fill-disk,ring-broken,heal,wait=40,kill"),
     [SL_CANARY_RING_OVERWRITES] = RING SET("ring-kb=32") SCRIPT("serving,ring-wrapped,within=10,kill"),
     [SL_CANARY_RING_REMOVED_EARLY] = RING JOURNAL_BEHIND SET("ring-file-ms=10") SCRIPT("wait=30,kill"),
-    [SL_CANARY_RING_LOAN_FREED] = RING SET("front=1,max-batch=16000,segment-bytes=262144,ring-kb=4096,retention-bytes=1,retention-check-ms=2")
-        SET("lives=6") SCRIPT("serving,wait=20,delay-ring=600,wait=700,kill"),
+    [SL_CANARY_RING_LOAN_FREED] = RING SET("front=1,max-batch=16000,segment-bytes=262144,ring-kb=4096,retention-bytes=1")
+        SET("retention-check-ms=2,lives=6") SCRIPT("serving,wait=20,delay-ring=600,wait=700,kill"),
     [SL_CANARY_RING_NO_HEAD] = CUT_IN_REPLAY,
     [SL_CANARY_RING_NOT_SYNCED] = CUT_IN_REPLAY,
     [SL_CANARY_RING_SYNC_BELIEVED] = TORN_RING
