@@ -4,7 +4,8 @@
 #include "engine/base/canary.h"
 #include "engine/log/log_private.h"
 
-enum { LOANS_MAX = 8 }; // A batch in more extents is copied.
+// A batch of fewer bytes, or in more extents, is copied to the ring, since lending it would save nothing.
+enum { LOAN_MIN = 4 << 10, LOANS_MAX = 8 };
 
 int64_t log_safe_end(const struct log *l)
 {
@@ -57,15 +58,18 @@ static uint32_t lend(struct log *l, const struct log_mark *at, uint32_t bytes,
                      struct ring_loan loans[LOANS_MAX])
 {
     struct log_piece pieces[LOANS_MAX];
-    if (!cache_ring_borrows(l->env->ring, bytes) || segment_count_pieces(at->seg, at->pos, bytes) > LOANS_MAX)
+    uint64_t holder_bytes = 0;
+    if (bytes < LOAN_MIN || segment_count_pieces(at->seg, at->pos, bytes) > LOANS_MAX)
         return 0;
     uint32_t n = segment_pieces(at->seg, at->pos, bytes, pieces, LOANS_MAX);
     for (uint32_t i = 0; i < n; i++) {
         loans[i] = (struct ring_loan){pieces[i].p, pieces[i].len, pieces[i].ext->cap, pieces[i].ext};
-        if (SL_CANARY(RING_LOAN_FREED))
-            extent_unref(pieces[i].ext);
+        holder_bytes += loans[i].holder_bytes;
     }
-    return n;
+    bool borrows = cache_ring_borrows(l->env->ring, holder_bytes);
+    for (uint32_t i = 0; i < n && (!borrows || SL_CANARY(RING_LOAN_FREED)); i++)
+        extent_unref(pieces[i].ext);
+    return borrows ? n : 0;
 }
 
 void log_on_ring_release(void *holder)

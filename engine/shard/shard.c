@@ -20,6 +20,7 @@
 
 // perf/BUDGET.md has the reasons for these sizes.
 enum { CACHE_EXTENT = 256 << 10, CACHE_READS = 8 };
+enum { RING_PINNED_SHARE = 8 };
 enum { BALLAST_RECOVERY = 1 << 20, BALLAST_TICKS = 60 };
 static const uint64_t BALLAST_TICK_NS = 500ull * 1000 * 1000;
 
@@ -281,6 +282,8 @@ static void ring_open(struct shard *s)
                                            .changed = on_ring_changed,
                                            .release = log_on_ring_release,
                                            .failed = on_ring_failed};
+    // A write of the ring can hang while the disk works, and the appends of synced topics need that pool meanwhile.
+    s->cfg.ring.pinned_bytes = s->cfg.tail_pool_bytes / RING_PINNED_SHARE;
     s->env.ring = cache_ring_create(s->r, &s->cfg.ring, &s->cfg.journal, s->store, &owner);
     reactor_count(s->r, METRIC_CACHE_RING_BYTES, s->cfg.ring.bytes);
 }

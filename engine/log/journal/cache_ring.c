@@ -14,8 +14,6 @@
 enum { ENTRY_SHARE = 4, QUEUE_SHARE = 16 };
 // After so long without the end of a write, the journal is the better way. A busy disk alone delays ext4's writes by less.
 enum { STALL_MS = 250 };
-// Smaller batches cost less to copy than to lend. A write that hangs keeps its loans, so those pin only a fraction of the ring's bytes.
-enum { LOAN_MIN = 4 << 10, PINNED_SHARE = 4 };
 
 struct ring_hold {
     struct list_node in_ring, in_stream;
@@ -194,9 +192,9 @@ static void hold(struct cache_ring *ring, struct ring_stream *s, int64_t end_off
     h->end_offset = end_offset;
 }
 
-bool cache_ring_borrows(const struct cache_ring *ring, uint32_t bytes)
+bool cache_ring_borrows(const struct cache_ring *ring, uint64_t holder_bytes)
 {
-    return bytes >= LOAN_MIN && ring->pinned < ring->cfg.bytes / PINNED_SHARE;
+    return ring->pinned + holder_bytes <= ring->cfg.pinned_bytes;
 }
 
 // A stream's batches follow each other in memory, so a holder counts once in a write.

@@ -15,8 +15,9 @@ struct cache_ring;
 enum { CACHE_RING_FILE_MS = 10000 };
 
 struct cache_ring_config {
-    uint64_t bytes;   // of a file, and of all that is held; 0: there is no ring
-    uint32_t file_ms; // after which a file is replaced; 0: CACHE_RING_FILE_MS
+    uint64_t bytes;        // of a file, and of all that is held; 0: there is no ring
+    uint32_t file_ms;      // after which a file is replaced; 0: CACHE_RING_FILE_MS
+    uint64_t pinned_bytes; // the most memory that its loans keep allocated
 };
 
 struct ring_stream {
@@ -66,8 +67,8 @@ void ring_stream_init(struct ring_stream *s);
 bool cache_ring_takes(const struct cache_ring *ring, uint32_t bytes);
 // For such a batch. False: owner.changed follows. Until then smaller batches get no room either, so that they cannot starve it.
 bool cache_ring_has_room(struct cache_ring *ring, uint32_t bytes);
-// Whether a batch of so many bytes should be lent to the ring, which saves a copy.
-bool cache_ring_borrows(const struct cache_ring *ring, uint32_t bytes);
+// Whether it takes further loans, whose holders have so many bytes together.
+bool cache_ring_borrows(const struct cache_ring *ring, uint64_t holder_bytes);
 // Requires cache_ring_takes and cache_ring_has_room. Adds the entry, and holds it until `end_offset` is released. `joins`: it shares the
 // stream's newest hold. The batch is copied, unless there are loans: those must have the same bytes.
 void cache_ring_add(struct cache_ring *ring, struct ring_stream *s, const struct ring_entry *e,
