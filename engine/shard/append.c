@@ -514,32 +514,46 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
     return true;
 }
 
-// Whether the last partition that had to wait again waits for the cache ring.
-static bool ring_has_refused(const struct shard *s)
+// Once the cache ring has refused one batch it refuses all, and reports its next change. Without this check, each of its writes
+// would cost an attempt for every waiting partition.
+static bool still_awaits_ring(struct part *p)
 {
-    const struct list_node *last = list_last(&s->holds[HOLD_JOURNAL]);
-    return last && list_entry(last, struct part, hold_node)->backpressure == BACKPRESSURE_RING;
+    return p->backpressure == BACKPRESSURE_RING && log_awaits_ring(p->log, 0);
 }
 
-// Once the cache ring has refused one batch it refuses all, and reports its next change. Those who waited for it then keep their places
-// without an attempt, or each of its writes would cost one for every waiting partition.
+// True if it has appended something and waits again, at the end of the queue.
+static bool resume_and_requeue(struct part *p)
+{
+    const struct list_node *queue = &p->s->holds[HOLD_JOURNAL], *node = &p->hold_node;
+    struct log_ends before, after;
+    log_get_ends(p->log, &before);
+    part_resume(p, HOLD_JOURNAL);
+    append_resume(p); // it may free the partition
+    if (list_last(queue) != node)
+        return false;
+    log_get_ends(p->log, &after);
+    return after.appended_end > before.appended_end;
+}
+
+// Those that were served go behind those that were not, or a partition with an endless backlog would take all room that comes.
 void append_on_room(void *ctx)
 {
     struct shard *s = ctx;
-    struct list_node again;
+    struct list_node again, served, *queue = &s->holds[HOLD_JOURNAL], *n;
     fiber_cond_broadcast(&s->env.changed);
     list_init(&again);
-    list_splice_back(&again, &s->holds[HOLD_JOURNAL]);
-    struct list_node *n;
+    list_init(&served);
+    list_splice_back(&again, queue);
     while ((n = list_pop_front(&again))) {
         struct part *p = list_entry(n, struct part, hold_node);
-        if (p->backpressure == BACKPRESSURE_RING && ring_has_refused(s)) {
-            list_push_back(&s->holds[HOLD_JOURNAL], n);
-            continue;
+        if (still_awaits_ring(p)) {
+            list_push_back(queue, n);
+        } else if (resume_and_requeue(p)) {
+            list_remove(n);
+            list_push_back(&served, n);
         }
-        part_resume(p, HOLD_JOURNAL);
-        append_resume(p);
     }
+    list_splice_back(queue, &served);
 }
 
 // ---- validation, in slices when long -----------------------------------------------------------------------------------

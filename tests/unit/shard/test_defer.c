@@ -390,14 +390,23 @@ static void metrics_show_a_full_ring(void **state)
 // ---- appends that wait for the ring -----------------------------------------------------------------------------------------
 enum { CROWD = 240 };
 
-// All of its appends are in flight at once.
-static void produce_crowd(struct broker *b, uint32_t value)
+static void start_append(struct broker *b, struct t_append *x, int topic, int32_t part, uint32_t value)
+{
+    uint32_t n;
+    uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = value, .timestamp = 1}, &n);
+    t_append_start(b, x, topic, part, batch, n, 1, -1);
+}
+
+static struct t_append *start_crowd(struct broker *b, uint32_t parts, uint32_t value)
 {
     struct t_append *x = calloc(CROWD, sizeof(*x));
-    for (uint32_t i = 0, n; i < CROWD; i++) {
-        uint8_t *batch = t_batch(b, &(struct t_spec){.records = 1, .value = value, .timestamp = 1}, &n);
-        t_append_start(b, &x[i], CACHED, (int32_t)(i % T_PARTS), batch, n, 1, -1);
-    }
+    for (uint32_t i = 0; i < CROWD; i++)
+        start_append(b, &x[i], CACHED, (int32_t)(i % parts), value);
+    return x;
+}
+
+static void end_crowd(struct broker *b, struct t_append *x)
+{
     for (uint32_t i = 0; i < CROWD; i++)
         assert_int_equal(t_append_end(b, &x[i]), 0);
     free(x);
@@ -408,7 +417,7 @@ static void crowd_ring(struct broker *b)
 {
     const struct log_config c = deferring(HOUR);
     open_cached(b, T_PARTS, &c);
-    produce_crowd(b, (uint32_t)b->cfg.ring.bytes / 15);
+    end_crowd(b, start_crowd(b, T_PARTS, (uint32_t)b->cfg.ring.bytes / 15));
     assert_in_range(metric_get(b->metrics, METRIC_CACHE_RING_WAITS), CROWD / 2, 2 * CROWD);
 }
 
@@ -423,6 +432,69 @@ static void waiting_partitions_are_not_all_tried_again(void **state)
     for_seeds(sample_of(2, 8), crowded_ring);
 }
 
+// One partition has a backlog, and waits again whenever it has been served. The append of a second one must not wait for all of that.
+static void append_beside_backlog(struct broker *b)
+{
+    struct log_config c = deferring(HOUR);
+    struct t_append other;
+    c.segment_bytes = 1 << 30; // a roll would give the other one its turn
+    open_cached(b, 2, &c);
+    struct t_append *backlog = start_crowd(b, 1, 70000);
+    while (ends(b, 0).appended_end < CROWD / 4)
+        fiber_sleep(MS / 100);
+    int64_t before = ends(b, 0).appended_end;
+    start_append(b, &other, CACHED, 1, 1 + any_size(b, 3000));
+    while (ends(b, 1).appended_end == 1)
+        fiber_sleep(MS / 100);
+    assert_in_range(ends(b, 0).appended_end - before, 0, 32); // twice the limit
+    assert_int_equal(t_append_end(b, &other), 0);
+    end_crowd(b, backlog);
+}
+
+static void backlog_at_a_limit(struct broker *b)
+{
+    static unsigned turn;
+    *(turn++ % 2 ? &b->cfg.ring.bytes : &b->cfg.dirty_bytes) = 1 << 20;
+    survives_a_crash(b, append_beside_backlog, false);
+}
+
+static void a_backlog_does_not_starve_other_partitions(void **state)
+{
+    for_seeds(sample_of(4, 16), backlog_at_a_limit);
+}
+
+// The partitions in front of it go on waiting for the ring.
+static void stop_caching_while_waiting(struct broker *b)
+{
+    const struct log_config c = deferring(HOUR), synced = t_log_config();
+    const struct t_spec first = {.records = 1, .value = 1, .timestamp = 1};
+    struct t_append other;
+    open_cached(b, T_PARTS, &c);
+    assert_int_equal(t_open(b, SYNCED, "changed", 1, &c), 0);
+    assert_int_equal(t_produce(b, SYNCED, 0, &first, NULL), 0);
+    sim_world_faults(b->w)->ring_waits_until = sim_now_ns(b->w) + 200 * MS;
+    struct t_append *crowd = start_crowd(b, T_PARTS, (uint32_t)b->cfg.ring.bytes / 15);
+    fiber_sleep(50 * MS);
+    start_append(b, &other, SYNCED, 0, 100);
+    assert_int_equal(t_open(b, SYNCED, "changed", 1, &synced), 0);
+    while (log_size_bytes(t_log(b, SYNCED, 0)) < 150)
+        fiber_sleep(MS / 1000);
+    assert_in_range(metric_get(b->metrics, METRIC_CACHE_RING_WRITES), 1, 3);
+    assert_int_equal(t_append_end(b, &other), 0);
+    end_crowd(b, crowd);
+}
+
+static void caching_ends_at_a_full_ring(struct broker *b)
+{
+    b->cfg.ring.bytes = 1 << 20;
+    survives_a_crash(b, stop_caching_while_waiting, false);
+}
+
+static void a_topic_that_stops_caching_stops_waiting_for_the_ring(void **state)
+{
+    for_seeds(1, caching_ends_at_a_full_ring);
+}
+
 // The journal takes over, the topic is deleted, and another one reuses its memory. The simulator fails a write whose bytes change.
 static void hang_ring(struct broker *b)
 {
@@ -431,7 +503,7 @@ static void hang_ring(struct broker *b)
     buf_pool_get_stats(b->s->env.tail_pool, &before);
     open_cached(b, T_PARTS, &c);
     sim_world_faults(b->w)->ring_waits_until = sim_now_ns(b->w) + 60 * T_SECOND;
-    produce_crowd(b, 4096 + any_size(b, 60000));
+    end_crowd(b, start_crowd(b, T_PARTS, 4096 + any_size(b, 60000)));
     assert_int_equal(t_delete(b, CACHED), 0);
     assert_int_equal(t_open(b, SYNCED, "synced", 1, &synced), 0);
     for (uint32_t i = 0; i < CROWD; i++)
@@ -439,7 +511,7 @@ static void hang_ring(struct broker *b)
     assert_int_equal(t_delete(b, SYNCED), 0);
     fiber_sleep(T_SECOND);
     buf_pool_get_stats(b->s->env.tail_pool, &pinned);
-    assert_in_range(pinned.in_use - before.in_use, 1, b->cfg.ring.bytes / 4 + (1 << 20));
+    assert_in_range(pinned.in_use - before.in_use, 1, b->cfg.tail_pool_bytes / 8);
     fiber_sleep(60 * T_SECOND);
     buf_pool_get_stats(b->s->env.tail_pool, &after);
     assert_int_equal(after.in_use, before.in_use);
@@ -447,6 +519,8 @@ static void hang_ring(struct broker *b)
 
 static void hanging_ring(struct broker *b)
 {
+    b->cfg.tail_pool_bytes = (4u << 20) << sl_rand_below(&b->rand, 3);
+    b->cfg.dirty_bytes = b->cfg.tail_pool_bytes / 2;
     survives_a_power_failure(b, hang_ring);
 }
 
@@ -467,6 +541,8 @@ int main(void)
         cmocka_unit_test(flushed_by_a_new_file_and_a_half_full_ring),
         cmocka_unit_test(metrics_show_a_full_ring),
         cmocka_unit_test(waiting_partitions_are_not_all_tried_again),
+        cmocka_unit_test(a_backlog_does_not_starve_other_partitions),
+        cmocka_unit_test(a_topic_that_stops_caching_stops_waiting_for_the_ring),
         cmocka_unit_test(a_write_that_hangs_keeps_its_extents),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
