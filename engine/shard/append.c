@@ -482,6 +482,17 @@ static bool is_claimed(const struct part *p)
     return part_is_frozen(p) || log_is_claimed(p->log, LOG_OP_DELETE);
 }
 
+// The queue's time limit begins with its first partition. Since append_on_room empties the queue, one that moves does not time out.
+static void await_room(struct part *p)
+{
+    struct shard *s = p->s;
+    // Otherwise each request that had queued behind a refused one would wait the whole time again.
+    bool continues = s->journal_stays_full && journal_is_short(s->journal);
+    if (list_empty(&s->holds[HOLD_JOURNAL]) && !continues)
+        s->journal_waits_since = reactor_now(s->r);
+    part_hold(p, HOLD_JOURNAL);
+}
+
 bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
 {
     struct shard *s = p->s;
@@ -503,11 +514,7 @@ bool append_room(struct part *p, uint32_t bytes, int64_t max_timestamp)
         reactor_count(
             s->r, p->backpressure == BACKPRESSURE_JOURNAL ? METRIC_JOURNAL_WAITS : METRIC_APPENDS_SLOWED, 1);
         reactor_count(s->r, METRIC_CACHE_RING_WAITS, p->backpressure == BACKPRESSURE_RING);
-        // Otherwise each request that had queued behind a refused one would wait the whole time again.
-        bool continues = s->journal_stays_full && journal_is_short(s->journal);
-        if (list_empty(&s->holds[HOLD_JOURNAL]) && !continues)
-            s->journal_waits_since = reactor_now(s->r);
-        part_hold(p, HOLD_JOURNAL);
+        await_room(p);
         return false;
     }
     s->journal_stays_full = p->uses_growth = false;
@@ -547,7 +554,8 @@ void append_on_room(void *ctx)
     while ((n = list_pop_front(&again))) {
         struct part *p = list_entry(n, struct part, hold_node);
         if (still_awaits_ring(p)) {
-            list_push_back(queue, n);
+            p->hold = HOLD_NONE; // not part_resume, which wakes fibers in vain
+            await_room(p);
         } else if (resume_and_requeue(p)) {
             list_remove(n);
             list_push_back(&served, n);

@@ -463,6 +463,34 @@ static void a_backlog_does_not_starve_other_partitions(void **state)
     for_seeds(sample_of(4, 16), backlog_at_a_limit);
 }
 
+// Each partition has one append in flight, and the ring takes one at a time, slowly. So the queue is never empty, but it moves.
+static void queue_for_long(struct broker *b)
+{
+    const struct log_config c = deferring(HOUR);
+    const uint32_t value = (uint32_t)b->cfg.ring.bytes / 15;
+    struct t_append x[T_PARTS];
+    open_cached(b, T_PARTS, &c);
+    for (uint32_t i = 0; i < CROWD + T_PARTS; i++) {
+        sim_world_faults(b->w)->ring_waits_until = sim_now_ns(b->w) + 200 * MS;
+        if (i >= T_PARTS)
+            assert_int_equal(t_append_end(b, &x[i % T_PARTS]), 0);
+        if (i < CROWD)
+            start_append(b, &x[i % T_PARTS], CACHED, (int32_t)(i % T_PARTS), value);
+    }
+    assert_true(sim_now_ns(b->w) > 20 * T_SECOND);
+}
+
+static void slow_ring(struct broker *b)
+{
+    b->cfg.ring.bytes = 1 << 20;
+    survives_a_crash(b, queue_for_long, false);
+}
+
+static void a_queue_that_moves_does_not_time_out(void **state)
+{
+    for_seeds(sample_of(2, 8), slow_ring);
+}
+
 // The partitions in front of it go on waiting for the ring.
 static void stop_caching_while_waiting(struct broker *b)
 {
@@ -542,6 +570,7 @@ int main(void)
         cmocka_unit_test(metrics_show_a_full_ring),
         cmocka_unit_test(waiting_partitions_are_not_all_tried_again),
         cmocka_unit_test(a_backlog_does_not_starve_other_partitions),
+        cmocka_unit_test(a_queue_that_moves_does_not_time_out),
         cmocka_unit_test(a_topic_that_stops_caching_stops_waiting_for_the_ring),
         cmocka_unit_test(a_write_that_hangs_keeps_its_extents),
     };
