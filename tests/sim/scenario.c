@@ -576,6 +576,7 @@ static void one_life(struct run *r)
     if (!r->k.faults && !r->k.tight_disk &&
         CHOICE("goes-quiet", r->k.reuses && r->k.front && l->no % 4 == 2)) {
         traffic_hush(l->t, true);
+        traffic_keep_records(l->t); // each deletion begins a deadline of its own
         reuse_check_deadline(r, LIFE_DIR);
     }
     end_life(r, l);

@@ -633,7 +633,7 @@ static void admin_once(struct traffic *t)
 {
     struct run *run = run_of(t);
     char name[16];
-    if (run->k.front && run_chance(run, 1, 3)) {
+    if (run->k.front && !t->keeps_records && run_chance(run, 1, 3)) {
         delete_records(t);
         return;
     }
@@ -735,6 +735,11 @@ void traffic_stop(struct traffic *t)
 void traffic_hush(struct traffic *t, bool hush)
 {
     t->hush = hush;
+}
+
+void traffic_keep_records(struct traffic *t)
+{
+    t->keeps_records = true;
 }
 
 uint32_t traffic_appends(const struct traffic *t)

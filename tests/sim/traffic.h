@@ -11,6 +11,8 @@ struct traffic *traffic_create(struct life *l);
 void traffic_start(struct traffic *t, bool verify, bool quiet);
 bool traffic_open(void *traffic); // the administrator is through with the start
 void traffic_stop(struct traffic *t);
+// No further DeleteRecords is sent.
+void traffic_keep_records(struct traffic *t);
 // Producers send nothing while hushed. Their appends without an answer; whether anybody could send one.
 void traffic_hush(struct traffic *t, bool hush);
 uint32_t traffic_appends(const struct traffic *t);

@@ -15,7 +15,7 @@ struct driver {
 struct traffic {
     struct life *l;
     struct driver drivers[2];
-    bool opened, stop, verified, quiet, hush;
+    bool opened, stop, verified, quiet, hush, keeps_records;
     uint32_t fibers, in_flight, appends, markers;
     uint64_t acks, content;
     uint64_t next_key;
