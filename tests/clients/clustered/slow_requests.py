@@ -152,8 +152,11 @@ def throttled(c, cli):
     with contextlib.ExitStack() as stack:
         crowd = [stack.enter_context(connect(node, "greedy")) for _ in range(12)]
         small = wire.Connection.produce_body("on-3", 0, batch.encode([b"x"]))
-        for connection in crowd * 2:
+        for connection in crowd:  # in one packet, since a throttled connection is not read, and time in its socket does not count
+            connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
             connection.send(wire.PRODUCE, 7, small)
+            connection.send(wire.PRODUCE, 7, small)
+            connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 0)
         for connection in crowd * 2:
             connection.receive()
     rows = [r for r in cli.rows("slow") if r["client"] == "greedy" and r["longest_stage"] == "throttled"]
