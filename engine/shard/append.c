@@ -528,7 +528,7 @@ static bool still_awaits_ring(struct part *p)
     return p->backpressure == BACKPRESSURE_RING && log_awaits_ring(p->log, 0);
 }
 
-// True if it has appended something and waits again, at the end of the queue.
+// True if it has appended something and waits again for a limit of write caching, at the end of the queue.
 static bool resume_and_requeue(struct part *p)
 {
     const struct list_node *queue = &p->s->holds[HOLD_JOURNAL], *node = &p->hold_node;
@@ -536,13 +536,15 @@ static bool resume_and_requeue(struct part *p)
     log_get_ends(p->log, &before);
     part_resume(p, HOLD_JOURNAL);
     append_resume(p); // it may free the partition
-    if (list_last(queue) != node)
+    if (list_last(queue) != node ||
+        (p->backpressure != BACKPRESSURE_RING && p->backpressure != BACKPRESSURE_DEFERRED))
         return false;
     log_get_ends(p->log, &after);
     return after.appended_end > before.appended_end;
 }
 
-// Those that were served go behind those that were not, or a partition with an endless backlog would take all room that comes.
+// The limits of write caching release a few batches at a time, and a partition with an endless backlog would take them all. So there
+// those that were served go behind those that were not.
 void append_on_room(void *ctx)
 {
     struct shard *s = ctx;

@@ -53,9 +53,14 @@ bool checkpoint_pace_holds(struct shard *s, uint32_t bytes)
 
 void checkpoint_pace_resume(struct shard *s)
 {
+    struct list_node *held = &s->holds[HOLD_JOURNAL];
     // A file can also become free without a checkpoint, when one is added or has grown.
     if (!s->pace.holds_appends || (!s->pace.advanced && journal_is_short(s->journal)))
         return;
     s->pace.holds_appends = s->pace.advanced = s->journal_stays_full = false;
     append_on_room(s);
+    // Otherwise a partition with an endless queue would take all that is released.
+    struct list_node *first = list_pop_front(held);
+    if (first)
+        list_push_back(held, first);
 }
