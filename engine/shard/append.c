@@ -528,42 +528,24 @@ static bool still_awaits_ring(struct part *p)
     return p->backpressure == BACKPRESSURE_RING && log_awaits_ring(p->log, 0);
 }
 
-// True if it has appended something and waits again for a limit of write caching, at the end of the queue.
-static bool resume_and_requeue(struct part *p)
-{
-    const struct list_node *queue = &p->s->holds[HOLD_JOURNAL], *node = &p->hold_node;
-    struct log_ends before, after;
-    log_get_ends(p->log, &before);
-    part_resume(p, HOLD_JOURNAL);
-    append_resume(p); // it may free the partition
-    if (list_last(queue) != node ||
-        (p->backpressure != BACKPRESSURE_RING && p->backpressure != BACKPRESSURE_DEFERRED))
-        return false;
-    log_get_ends(p->log, &after);
-    return after.appended_end > before.appended_end;
-}
-
-// The limits of write caching release a few batches at a time, and a partition with an endless backlog would take them all. So there
-// those that were served go behind those that were not.
 void append_on_room(void *ctx)
 {
     struct shard *s = ctx;
-    struct list_node again, served, *queue = &s->holds[HOLD_JOURNAL], *n;
+    struct list_node again;
     fiber_cond_broadcast(&s->env.changed);
     list_init(&again);
-    list_init(&served);
-    list_splice_back(&again, queue);
+    list_splice_back(&again, &s->holds[HOLD_JOURNAL]);
+    struct list_node *n;
     while ((n = list_pop_front(&again))) {
         struct part *p = list_entry(n, struct part, hold_node);
         if (still_awaits_ring(p)) {
             p->hold = HOLD_NONE; // not part_resume, which wakes fibers in vain
             await_room(p);
-        } else if (resume_and_requeue(p)) {
-            list_remove(n);
-            list_push_back(&served, n);
+        } else {
+            part_resume(p, HOLD_JOURNAL);
+            append_resume(p);
         }
     }
-    list_splice_back(queue, &served);
 }
 
 // ---- validation, in slices when long -----------------------------------------------------------------------------------

@@ -432,37 +432,6 @@ static void waiting_partitions_are_not_all_tried_again(void **state)
     for_seeds(sample_of(2, 8), crowded_ring);
 }
 
-// One partition has a backlog, and waits again whenever it has been served. The append of a second one must not wait for all of that.
-static void append_beside_backlog(struct broker *b)
-{
-    struct log_config c = deferring(HOUR);
-    struct t_append other;
-    c.segment_bytes = 1 << 30; // a roll would give the other one its turn
-    open_cached(b, 2, &c);
-    struct t_append *backlog = start_crowd(b, 1, 70000);
-    while (ends(b, 0).appended_end < CROWD / 4)
-        fiber_sleep(MS / 100);
-    int64_t before = ends(b, 0).appended_end;
-    start_append(b, &other, CACHED, 1, 1 + any_size(b, 3000));
-    while (ends(b, 1).appended_end == 1)
-        fiber_sleep(MS / 100);
-    assert_in_range(ends(b, 0).appended_end - before, 0, 32); // twice the limit
-    assert_int_equal(t_append_end(b, &other), 0);
-    end_crowd(b, backlog);
-}
-
-static void backlog_at_a_limit(struct broker *b)
-{
-    static unsigned turn;
-    *(turn++ % 2 ? &b->cfg.ring.bytes : &b->cfg.dirty_bytes) = 1 << 20;
-    survives_a_crash(b, append_beside_backlog, false);
-}
-
-static void a_backlog_does_not_starve_other_partitions(void **state)
-{
-    for_seeds(sample_of(4, 16), backlog_at_a_limit);
-}
-
 // Each partition has one append in flight, and the ring takes one at a time, slowly. So the queue is never empty, but it moves.
 static void queue_for_long(struct broker *b)
 {
@@ -569,7 +538,6 @@ int main(void)
         cmocka_unit_test(flushed_by_a_new_file_and_a_half_full_ring),
         cmocka_unit_test(metrics_show_a_full_ring),
         cmocka_unit_test(waiting_partitions_are_not_all_tried_again),
-        cmocka_unit_test(a_backlog_does_not_starve_other_partitions),
         cmocka_unit_test(a_queue_that_moves_does_not_time_out),
         cmocka_unit_test(a_topic_that_stops_caching_stops_waiting_for_the_ring),
         cmocka_unit_test(a_write_that_hangs_keeps_its_extents),
