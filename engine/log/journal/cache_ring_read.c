@@ -101,7 +101,12 @@ static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
             return rc;
         size_t got = (size_t)SL_MAX(rc, 0);
         memset(rd->buf + i + got, 0, k - got);
-        rd->unreadable += rc < 0;
+        if (rc >= 0)
+            continue;
+        if (!VEC_ROOM(rd->holes, rd->holes_n, rd->holes_cap))
+            return -ENOMEM;
+        rd->holes[rd->holes_n++] = (at + i) / IO_BLOCK;
+        rd->unreadable++;
     }
     return 0;
 }
@@ -109,6 +114,7 @@ static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
 // Makes the buffer [at, at + n) of the open file. What cannot be read is zeros.
 static int load(struct ring_reader *rd, uint64_t at, size_t n)
 {
+    rd->holes_n = 0;
     int rc = reserve(rd, n);
     rc = rc ? rc : fio_read(rd->handle, rd->buf, n, at);
     if (rc < 0)
@@ -117,6 +123,14 @@ static int load(struct ring_reader *rd, uint64_t at, size_t n)
     return 0;
 }
 
+// An entry verifies in spite of an unreadable block if its own bytes there are zeros, as a batch's last byte often is.
+static bool touches_hole(const struct ring_reader *rd, uint64_t at, uint64_t size)
+{
+    uint32_t i = SL_LOWER_BOUND(uint32_t, k, rd->holes_n, rd->holes[k] < at / IO_BLOCK);
+    return i < rd->holes_n && rd->holes[i] <= (at + size - 1) / IO_BLOCK;
+}
+
+// The scan reads whole blocks, as ring_reader_sync does, so that both find the same blocks unreadable.
 static int scan_file(struct ring_reader *rd, uint64_t len, size_t window, ring_entry_fn fn, void *arg)
 {
     uint64_t from = 0, to = 0; // what the buffer has
@@ -125,11 +139,11 @@ static int scan_file(struct ring_reader *rd, uint64_t len, size_t window, ring_e
         struct ring_entry e;
         uint64_t size = ring_entry_decode(&e, rd->life, rd->buf + (at - from), to - at);
         if (size && size <= to - at) {
-            rc = fn(arg, &e, (uint32_t)at);
+            rc = touches_hole(rd, at, size) ? 0 : fn(arg, &e, (uint32_t)at);
             at += size;
         } else if (size && size <= len - at) {
-            from = at;
-            to = SL_MIN(at + SL_ALIGN_UP(SL_MAX(size, (uint64_t)window), (uint64_t)RING_ALIGN), len);
+            from = SL_ALIGN_DOWN(at, (uint64_t)IO_BLOCK);
+            to = SL_MIN(SL_ALIGN_UP(SL_MAX(at + size, from + window), (uint64_t)IO_BLOCK), len);
             rc = load(rd, from, to - from);
         } else if (at < to) {
             at += RING_ALIGN;
@@ -249,5 +263,6 @@ void ring_reader_close(struct ring_reader *rd)
     close_file(rd);
     free(rd->numbers);
     free(rd->needed);
+    free(rd->holes);
     free(rd->buf);
 }

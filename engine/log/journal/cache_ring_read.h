@@ -34,6 +34,8 @@ struct ring_reader {
     uint64_t number; // of the open file
     uint8_t *buf;
     size_t buf_cap;
+    uint64_t *holes; // the numbers of the unreadable blocks in `buf`, ascending
+    uint32_t holes_n, holes_cap;
 };
 
 // The entry lies at byte `at` of the file `rd->number`. A result other than 0 ends the scan.
@@ -41,7 +43,7 @@ typedef int (*ring_entry_fn)(void *arg, const struct ring_entry *e, uint32_t at)
 
 // Each returns 0 or -errno.
 int ring_reader_list(struct ring_reader *rd);
-// Calls `fn` with each entry that verifies, file by file. It reads `window` bytes at a time, or a larger entry.
+// Calls `fn` with each entry that lies in readable blocks and verifies, file by file. It reads `window` bytes at a time, or a larger entry.
 int ring_reader_scan(struct ring_reader *rd, size_t window, ring_entry_fn fn, void *arg);
 // An entry that a scan has found; it is valid until the next call. -EIO: it cannot be read, or does not verify any more.
 int ring_reader_get(struct ring_reader *rd, uint64_t number, uint32_t at, uint32_t size,

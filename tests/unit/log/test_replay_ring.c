@@ -1,5 +1,5 @@
 // What replay takes from a cache ring, against a model: seeded histories with laps, resets and checkpoints, of whose ring any blocks are
-// lost. The model calls an entry present if the file has its very bytes.
+// lost. The model calls an entry present if the file has its very bytes, in blocks that can be read.
 #include "tests/rig/log_journal.h"
 
 #include "engine/base/file_names.h"
@@ -38,6 +38,7 @@ struct model {
     uint32_t resets;
     uint8_t ring[2][RING_BYTES], earlier[2][RING_BYTES]; // the second: as the disk had them at some time
     uint32_t ring_len[2], file, head;
+    uint32_t bad_sector; // a position in the last file, or beyond its end
     struct t_life run;
     uint64_t memory;
 };
@@ -141,8 +142,13 @@ static void append(struct model *m, uint32_t log)
     t_batch(&b->e, b->bytes, size_of(log, l->end), log, 0, l->end, below(m, UINT32_MAX));
     b->e.position = position_of(l, l->end);
     b->head_bytes = below(m, 3) ? 0 : b->e.position % IO_BLOCK;
-    if (below(m, 2))
+    if (below(m, 2)) {
         forge(m, b, log);
+    } else if (below(m, 2)) { // A reader must not take an unreadable block for these zeros.
+        memset(b->bytes + BATCH_HEADER_SIZE, 0, b->e.bytes - BATCH_HEADER_SIZE);
+        batch_seal(b->bytes);
+        b->e.crc = batch_crc(b->bytes);
+    }
     if (l->end++ && below(m, 40))
         ring_add(m, l, b);
 }
@@ -234,10 +240,15 @@ static void damage(struct model *m)
         m->ring_len[file] = below(m, m->ring_len[file] + 1);
     for (uint32_t i = 0; how == 2 && i < 4; i++)
         m->ring[file][below(m, m->ring_len[file] + 1) % RING_BYTES] ^= 1;
+    m->bad_sector = below(m, RING_BYTES / 512 * 2) * 512;
 }
 
 static bool is_present(const struct model *m, const struct batch *b)
 {
+    uint32_t bad = m->bad_sector / IO_BLOCK;
+    if (b->file == m->file && m->bad_sector < m->ring_len[m->file] && b->at / IO_BLOCK <= bad &&
+        bad <= (b->at + b->len - 1) / IO_BLOCK)
+        return false;
     return b->encoded && SL_ALIGN_UP(b->at + b->len, (uint32_t)RING_ALIGN) <= m->ring_len[b->file] &&
            memcmp(m->ring[b->file] + b->at, b->encoded, b->len) == 0;
 }
@@ -261,13 +272,8 @@ static void write_files(void *arg)
         ring_file_path(DIR, &m->life, 0, 9 + file, path, sizeof(path));
         assert_int_equal(fio_write_file(path, m->ring[file], m->ring_len[file]), 0);
     }
-    // Now and then a block cannot be read.
-    uint32_t at = below(m, RING_BYTES / IO_BLOCK * 20) * IO_BLOCK;
-    if (at < m->ring_len[m->file]) {
-        for (uint32_t sector = 0; sector < IO_BLOCK; sector += 512)
-            assert_int_equal(sim_disk_break(m->run.host, path, at + sector), 0);
-        memset(m->ring[m->file] + at, 0, IO_BLOCK);
-    }
+    if (m->bad_sector < m->ring_len[m->file])
+        assert_int_equal(sim_disk_break(m->run.host, path, m->bad_sector), 0);
 }
 
 static void consume(struct store_log *sl)
