@@ -252,18 +252,29 @@ static void copy_partition(struct dir_mistakes *m, const char *name, const char 
         snprintf(m->unnamed_copy, sizeof(m->unnamed_copy), "%s", name);
 }
 
-static void add_segment_bytes(void *sum, const char *path, uint64_t size)
+struct segment_search {
+    struct run *r;
+    bool found;
+};
+
+// After a crash a segment may have space that was allocated and never written, so its size proves nothing.
+static void find_written_segment(void *arg, const char *path, uint64_t size)
 {
-    *(uint64_t *)sum += strstr(path, ".log") ? size : 0;
+    struct segment_search *s = arg;
+    uint8_t *bytes = must_calloc(1, size + 1);
+    int64_t n = strstr(path, ".log") ? sim_disk_read(s->r->host, path, 0, bytes, size) : 0;
+    for (int64_t i = 0; i < n; i++)
+        s->found |= bytes[i] != 0;
+    free(bytes);
 }
 
 static bool has_empty_segments(struct run *r, const char *dir, const char *name)
 {
     char path[2 * MISTAKE_PATH];
-    uint64_t bytes = 0;
+    struct segment_search s = {.r = r};
     snprintf(path, sizeof(path), "%s/%s", dir, name);
-    sim_disk_walk(r->host, path, add_segment_bytes, &bytes);
-    return !bytes;
+    sim_disk_walk(r->host, path, find_written_segment, &s);
+    return !s.found;
 }
 
 static bool were_stopped_together(struct run *r, const char *a, const char *b)
