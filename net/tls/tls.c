@@ -11,14 +11,11 @@
 #include <string.h>
 
 enum {
-    RECORD = 16 << 10,       // plaintext of a full record
-    RECORD_MORE = 128,       // what sealing adds to one, at most
-    SEAL_ALWAYS = 128 << 10, // plaintext that one send takes, even if the peer has stopped reading
-    SEAL_MAX = 384 << 10,    // plaintext that one send takes if the peer has room for it
-    OUT_MAX = 512 << 10,     // sealed and not taken by a peer that goes on asking for more, such as new keys
+    RECORD = 16 << 10,    // plaintext of a full record
+    RECORD_MORE = 128,    // what sealing adds to one, at most
+    SEAL_MAX = 128 << 10, // plaintext that one send takes
+    OUT_MAX = 512 << 10,  // sealed and not taken by a peer that goes on asking for more, such as new keys
 };
-_Static_assert(SEAL_MAX + (SEAL_MAX / RECORD + 1) * RECORD_MORE < OUT_MAX,
-               "one send alone must not end its connection");
 
 // ---- what OpenSSL takes for a socket ---------------------------------------------------------------------------------------
 static int bio_read(BIO *b, char *out, int n)
@@ -202,14 +199,14 @@ static bool seal(struct tls *t, const void *p, size_t n)
 }
 
 // In full records: small pieces are put together first. How many bytes; -EPIPE: there is no session any more.
-static int32_t seal_all(struct tls *t, const struct iovec *iov, uint32_t n, size_t most)
+static int32_t seal_all(struct tls *t, const struct iovec *iov, uint32_t n)
 {
     uint8_t small[RECORD];
     size_t have = 0, total = 0;
     bool ok = true;
-    for (uint32_t i = 0; i < n && ok && total < most; i++) {
+    for (uint32_t i = 0; i < n && ok && total < SEAL_MAX; i++) {
         const uint8_t *p = iov[i].iov_base;
-        size_t left = SL_MIN(iov[i].iov_len, most - total);
+        size_t left = SL_MIN(iov[i].iov_len, SEAL_MAX - total);
         total += left;
         while (left && ok) {
             size_t whole = have ? 0 : left - left % RECORD, k = SL_MIN(left, RECORD - have);
@@ -232,16 +229,6 @@ static int32_t seal_all(struct tls *t, const struct iovec *iov, uint32_t n, size
     return ok ? (int32_t)total : -EPIPE;
 }
 
-// A connection sends once in a turn of its reactor, so with small sends a busy node takes records in faster than it hands them out.
-// But encrypted bytes cannot be given back, so a send is large only if the socket takes it at once.
-static size_t send_size(struct wire *w, size_t bytes)
-{
-    if (bytes <= SEAL_ALWAYS)
-        return bytes;
-    uint32_t room = SL_ALIGN_DOWN(io_send_window(w->io, w->sock), (uint32_t)RECORD);
-    return SL_MIN(bytes, (size_t)SL_MIN(SL_MAX(room, (uint32_t)SEAL_ALWAYS), (uint32_t)SEAL_MAX));
-}
-
 void tls_send(struct wire *w, struct io_op *op, const struct iovec *iov, uint32_t n)
 {
     struct tls *t = w->tls;
@@ -251,11 +238,11 @@ void tls_send(struct wire *w, struct io_op *op, const struct iovec *iov, uint32_
     size_t bytes = 0;
     for (uint32_t i = 0; i < n; i++)
         bytes += iov[i].iov_len;
-    size_t size = send_size(w, bytes);
-    t->more = bytes > size;
-    // Growing the buffer would copy all of it once more.
-    out_reserve(t, (uint32_t)(size + (size / RECORD + 1) * RECORD_MORE));
-    t->asked_n = seal_all(t, iov, n, size);
+    t->more = bytes > SEAL_MAX;
+    bytes = SL_MIN(bytes, (size_t)SEAL_MAX);
+    out_reserve(
+        t, (uint32_t)(bytes + (bytes / RECORD + 1) * RECORD_MORE)); // growing would copy all of it once more
+    t->asked_n = seal_all(t, iov, n);
     if (t->asked_n < 0) { // its send fails, and that tells the connection
         io_shutdown(w->io, w->sock);
         (void)bio_write(SSL_get_wbio(t->ssl), "", 1);

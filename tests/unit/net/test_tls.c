@@ -36,7 +36,6 @@ struct play {
     int32_t result;
     bool done, shut;
     uint32_t idle;
-    uint32_t window; // the bytes for which the socket has room
 };
 
 static void on_send(struct io *io, struct io_op *op, io_sock s, const struct iovec *iov, uint32_t n,
@@ -54,11 +53,6 @@ static void on_shutdown(struct io *io, io_sock s)
     SL_CONTAINER_OF(io, struct play, io)->shut = true;
 }
 
-static uint32_t on_send_window(struct io *io, io_sock s)
-{
-    return SL_CONTAINER_OF(io, struct play, io)->window;
-}
-
 static uint64_t clock_ns;
 static sem_t bell, go_on;
 
@@ -72,12 +66,8 @@ static void on_doorbell(struct io *from, struct io *to)
     sem_post(&bell);
 }
 
-static const struct io_vtable vt = {.now_ns = on_now,
-                                    .doorbell = on_doorbell,
-                                    .name = "play",
-                                    .send = on_send,
-                                    .send_window = on_send_window,
-                                    .shutdown = on_shutdown};
+static const struct io_vtable vt = {
+    .now_ns = on_now, .doorbell = on_doorbell, .name = "play", .send = on_send, .shutdown = on_shutdown};
 
 static void on_idle(struct wire *w)
 {
@@ -407,41 +397,6 @@ static void count_updates(int sent, int version, int type, const void *message, 
     ++*(uint32_t *)count;
 }
 
-// A reader that stands still holds at most 128 KiB that its socket has not taken.
-static void test_send_follows_the_window(void **state)
-{
-    enum { KIB = 1024 };
-    static const uint32_t sizes[][2] = {
-        {0, 128 * KIB}, {100 * KIB, 128 * KIB}, {200 * KIB, 192 * KIB}, {UINT32_MAX, 384 * KIB}};
-    struct config *cfg;
-    struct tls_listeners *all = listeners_new(&cfg);
-    SSL_CTX *client = SSL_CTX_new(TLS_client_method());
-    struct play *p = play_new(tls_listener(all, "SSL"), client, 1);
-    uint8_t *data = malloc(STREAM), *got = malloc(STREAM);
-    shake(p);
-    for (size_t i = 0; i < SL_ARRAY_LEN(sizes); i++) {
-        sl_rand_bytes(&p->r, data, STREAM);
-        p->window = sizes[i][0];
-        p->done = false;
-        p->asked.done = on_done;
-        tls_send(&p->w, &p->asked, &(struct iovec){data, STREAM}, 1);
-        while (!p->done)
-            take_some(p);
-        size_t n = 0;
-        for (size_t r = 0; SSL_read_ex(p->client, got + n, STREAM - n, &r) == 1;)
-            n += r;
-        assert_int_equal(p->result, sizes[i][1]);
-        assert_int_equal(n, sizes[i][1]);
-        assert_memory_equal(got, data, n);
-    }
-    free(got);
-    free(data);
-    play_free(p);
-    SSL_CTX_free(client);
-    tls_listeners_free(all);
-    config_free(cfg);
-}
-
 // One send may exceed the limit, and no more. TLS 1.2 goes on without updates.
 static void test_key_updates(void **state)
 {
@@ -481,7 +436,6 @@ int main(void)
                                        cmocka_unit_test(test_waiting_for_the_thread),
                                        cmocka_unit_test(test_asks_and_never_reads),
                                        cmocka_unit_test(test_threads_of_listeners),
-                                       cmocka_unit_test(test_send_follows_the_window),
                                        cmocka_unit_test(test_key_updates)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
