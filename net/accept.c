@@ -9,7 +9,7 @@
 // none is handed over: its acceptor has to meet the limit itself in order to stop accepting.
 #include "net/login/login.h"
 #include "net/net_private.h"
-#include "net/renew.h"
+#include "net/tls/renew.h"
 
 #include <errno.h>
 #include <stdatomic.h>

@@ -20,7 +20,7 @@
 #include "engine/base/vec.h"
 #include "net/net_private.h"
 #include "net/share/share.h"
-#include "net/unacked.h"
+#include "net/produce/unacked.h"
 
 #include "net/cluster/cluster.h"
 #include "net/auth/auth.h"

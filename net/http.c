@@ -1,7 +1,7 @@
 // The pages of the metrics endpoint (endpoint.h), made on the first net service's reactor for all.
-#include "net/checkup_report.h"
-#include "net/endpoint.h"
-#include "net/http_pages.h"
+#include "net/monitoring/checkup_report.h"
+#include "net/monitoring/endpoint.h"
+#include "net/monitoring/http_pages.h"
 #include "engine/io/descriptors.h"
 #include "engine/io/usage.h"
 #include "net/telemetry/telemetry.h"
@@ -12,7 +12,7 @@
 
 #include "engine/auth/sasl/realm.h"
 #include "engine/io/fiber.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 
 enum { POLL_MIN_NS = 100 * 1000, POLL_MAX_NS = 50 * 1000 * 1000 };
 

@@ -38,7 +38,7 @@ struct net_config {
     uint32_t metrics_n;
     const struct sasl_realm *realms; // of listeners that speak SASL; outlive the service
     struct login_failures *failures; // one for all services; outlives them; NULL: no limit
-    struct health *health;           // engine/shard/health.h; outlives the service; NULL: all is well
+    struct health *health;           // engine/shard/health/health.h; outlives the service; NULL: all is well
 };
 // Makes the service of reactor `r`. It opens no port before net_listen. NULL on lack of memory.
 struct net *net_create(struct reactor *r, const struct net_config *cfg);
@@ -48,11 +48,11 @@ struct service *net_service(struct net *n);
 int net_listen(struct net *n, char *err, size_t cap);
 // The same for the controller listeners of a node in a cluster, which open first.
 int net_listen_controller(struct net *n, char *err, size_t cap);
-// On its running reactor, before it listens: the first service makes the pages of the endpoint (net/endpoint.h) from now on. `e` outlives
-// the service, and may be NULL.
+// On its running reactor, before it listens: the first service makes the pages of the endpoint (net/monitoring/endpoint.h) from now on.
+// `e` outlives the service, and may be NULL.
 struct endpoint;
 void net_attach_endpoint(struct net *n, struct endpoint *e);
-// Fills in its own of the BOUNDED_COUNT zeroed samples (engine/shard/resources.h). On its reactor.
+// Fills in its own of the BOUNDED_COUNT zeroed samples (engine/shard/health/resources.h). On its reactor.
 struct resource_sample;
 void net_sample_resources(struct net *n, struct resource_sample *out);
 void net_destroy(struct net *n);

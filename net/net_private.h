@@ -23,12 +23,12 @@
 #include "engine/base/table.h"
 #include "engine/io/offload.h"
 #include "engine/meta/meta.h"
-#include "net/census.h"
+#include "net/monitoring/census.h"
 #include "net/limits.h"
 #include "net/net.h"
-#include "net/pace.h"
+#include "net/memory/pace.h"
 #include "net/quota.h"
-#include "net/sender.h"
+#include "net/memory/sender.h"
 #include "net/wire.h"
 #include "proto/codec.h"
 
@@ -183,7 +183,8 @@ struct api_handler {
     // May start behind unanswered requests that have this too, so that offset commits share a write. Its start must send all that it
     // changes to the group's coordinator, which takes messages in order, and nothing may start it again after that.
     bool overlaps;
-    // Copies what a started request still needs of its body into its arena (net/detach.h). False: it needs the frame itself. May be NULL.
+    // Copies what a started request still needs of its body into its arena (net/memory/detach.h). False: it needs the frame itself.
+    // May be NULL.
     bool (*detach)(struct req *r);
 };
 // A controller's (net/cluster/scope.c).

@@ -14,7 +14,7 @@
 #ifndef SLUICE_NET_QUOTA_H
 #define SLUICE_NET_QUOTA_H
 
-#include "net/gauges.h"
+#include "net/monitoring/gauges.h"
 #include "engine/meta/meta.h"
 
 struct net;

@@ -56,6 +56,8 @@ sluice_room(cli ${CMAKE_CURRENT_SOURCE_DIR}/cli sluice_mirror sluice_registry_se
 sluice_room(access ${CMAKE_CURRENT_SOURCE_DIR}/access sluice_client sluice_shard)
 sluice_room(checkup ${CMAKE_CURRENT_SOURCE_DIR}/checkup sluice_client sluice_shard)
 sluice_room(console ${CMAKE_CURRENT_SOURCE_DIR}/console sluice_access sluice_checkup sluice_schema_client sluice_httpd sluice_mirror)
+sluice_room(mirror ${CMAKE_CURRENT_SOURCE_DIR}/mirror sluice_client)
+sluice_room(registry ${CMAKE_CURRENT_SOURCE_DIR}/registry/store sluice_client)
 sluice_room(registry_server ${CMAKE_CURRENT_SOURCE_DIR}/registry sluice_registry sluice_schema_client sluice_httpd)
 sluice_room(schema_client ${CMAKE_CURRENT_SOURCE_DIR}/schema/client sluice_client)
 file(GLOB web CONFIGURE_DEPENDS console/web/*.html console/web/*.css console/web/*.js console/web/*.svg)
@@ -67,7 +69,6 @@ sluice_shipped(sluice ${CMAKE_CURRENT_SOURCE_DIR}/sluice sluice_load sluice_raft
 sluice_room(schema ${CMAKE_CURRENT_SOURCE_DIR}/schema sluice_schema_client $<TARGET_NAME_IF_EXISTS:Lib::PROTOBUF> m)
 target_compile_options(sluice_schema PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-O0 -g0>) # optimising would triple the time to compile
 get_target_property(srcs sluice_schema SOURCES)
-list(FILTER srcs EXCLUDE REGEX "/client/[^/]+$")
 list(FILTER srcs EXCLUDE REGEX "\\.cc$")
 if(DECODER_FOUND)
   # Protobuf's headers are most of each C++ file's cost, so they are read once. UNITY_BUILD would write absolute paths, with which
@@ -94,7 +95,8 @@ sluice_program(sluice-sim ${CMAKE_SOURCE_DIR}/tests/sim sluice_broker sluice_mir
 if(TARGET sluice-sim AND NOT SLUICE_SANITIZE MATCHES address)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/engine/base/canary_table.h)
   # log_hit_holds has its canary in a header, and fiber_await_end checks for lost wake-ups.
-  execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|SL_POINT|log_hit_holds|fiber_await_end" engine net tools/broker
+  execute_process(COMMAND grep -rlE --include=*.c "SL_CANARY|SL_POINT|log_hit_holds|fiber_await_end"
+                          engine net tools/broker tools/mirror tools/registry/store
                   WORKING_DIRECTORY ${CMAKE_SOURCE_DIR} OUTPUT_VARIABLE srcs OUTPUT_STRIP_TRAILING_WHITESPACE)
   string(REPLACE "\n" ";" srcs "${srcs}")
   list(SORT srcs)

@@ -31,7 +31,7 @@ extern bool sl_canary_small_state;
 /* The file of any deleted segment may be reused, not only that of an expired one. Written before the simulation starts. */
 extern bool sl_canary_reuse_unexpired;
 
-/* When requests give their frames back (net/detach.h). The simulator changes it at any time, and a sanitized sluiced sets it from
+/* When requests give their frames back (net/memory/detach.h). The simulator changes it at any time, and a sanitized sluiced sets it from
  * SLUICE_TEST_DETACH before its threads start. */
 enum sl_detach {
     SL_DETACH_WHEN_SHORT, /* as in a release */

@@ -1,6 +1,6 @@
 /* This table has the metric names that dashboards and alerts for Kafka use: those of kafka_exporter, and
  * those that the JMX exporter's usual rules give a broker's beans. GET /metrics/kafka has them
- * (net/http_kafka.c).
+ * (net/monitoring/http_kafka.c).
  *
  *   X(id, name, scope, kind, prose)
  *

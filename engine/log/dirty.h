@@ -1,5 +1,5 @@
 // Dirty bytes are what logs hold in memory and in the journal, but not yet in their segments. This keeps the
-// accounts; the shard decides when to write (engine/shard/writeback.c).
+// accounts; the shard decides when to write (engine/shard/background/writeback.c).
 //
 // The shard's reactor only; no function suspends.
 #ifndef SLUICE_ENGINE_LOG_DIRTY_H

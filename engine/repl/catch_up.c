@@ -1,6 +1,6 @@
 // A replica that is out of the ISR and below its leader's high watermark is *behind*. Such replicas have a fetcher of their own, so
 // that those in sync wait neither for the leader's reads of old records nor for this disk, which takes them as background work
-// (engine/shard/catch_up.h). A replica joins the ISR from the ordinary fetcher.
+// (engine/shard/replication/catch_up.h). A replica joins the ISR from the ordinary fetcher.
 #include "engine/repl/repl_private.h"
 
 #include "proto/gen/fetch_request.h"

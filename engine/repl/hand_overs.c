@@ -1,13 +1,13 @@
-// This file drives the hand-overs of a reactor's leaders (engine/shard/hand_over.h), and sends their requests.
+// This file drives the hand-overs of a reactor's leaders (engine/shard/replication/hand_over.h), and sends their requests.
 //
 // Appends wait during a hand-over, so only as many begin as the next request can take. A timer does the rest, also while a request
 // is under way.
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/must.h"
-#include "engine/shard/hand_over.h"
-#include "engine/shard/health.h"
-#include "engine/shard/slow_replicas.h"
+#include "engine/shard/replication/hand_over.h"
+#include "engine/shard/health/health.h"
+#include "engine/shard/health/slow_replicas.h"
 
 // Elections are in no hurry, and each request keeps all brokers busy for a time that grows with it (perf/elections).
 static const uint32_t ELECTION_WEIGHT = NODE_HAND_OVERS_MAX / 250;

@@ -1,10 +1,10 @@
-// This file fetches the batches that replace a replica's damaged ones (engine/shard/damage.h). It takes one
+// This file fetches the batches that replace a replica's damaged ones (engine/shard/replication/damage.h). It takes one
 // partition of a reactor at a time, over its own connections, so that the fetcher's other partitions do not
 // wait.
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/must.h"
-#include "engine/shard/damage_probe.h"
+#include "engine/shard/replication/damage_probe.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"

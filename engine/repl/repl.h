@@ -20,7 +20,7 @@ struct repl;
 struct repl *repl_start(struct reactor_group *g, const struct placement *pl, const struct config *cfg,
                         struct health *health);
 // Fiber, on any reactor, before a broker that stops gives its leaderships away. Returns when all of them have drained, or have
-// tried for 3 s (engine/shard/hand_over.h). They begin by themselves when the stop does, at the reactor time `since`.
+// tried for 3 s (engine/shard/replication/hand_over.h). They begin by themselves when the stop does, at the reactor time `since`.
 void repl_hand_over(struct repl *x, uint64_t since);
 // After the reactors have ended, before the shards are destroyed. NULL is allowed.
 void repl_destroy(struct repl *x);

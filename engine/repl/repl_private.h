@@ -9,11 +9,11 @@
 #include "engine/base/table.h"
 #include "engine/meta/node/node.h"
 #include "engine/repl/repl.h"
-#include "engine/shard/catch_up.h"
-#include "engine/shard/damage.h"
-#include "engine/shard/health.h"
-#include "engine/shard/replica.h"
-#include "engine/shard/slow_replicas.h"
+#include "engine/shard/replication/catch_up.h"
+#include "engine/shard/replication/damage.h"
+#include "engine/shard/health/health.h"
+#include "engine/shard/replication/replica.h"
+#include "engine/shard/health/slow_replicas.h"
 
 #include <pthread.h>
 

@@ -3,9 +3,9 @@
 
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
-#include "engine/shard/fragile_topics.h"
-#include "engine/shard/hand_over.h"
-#include "engine/shard/slow_replicas.h"
+#include "engine/shard/health/fragile_topics.h"
+#include "engine/shard/replication/hand_over.h"
+#include "engine/shard/health/slow_replicas.h"
 
 #include <stdio.h>
 #include <stdlib.h>

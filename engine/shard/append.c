@@ -17,10 +17,10 @@
 #include "engine/io/expiry_clock.h"
 #include "engine/io/shortage.h"
 #include "engine/log/old_end.h"
-#include "engine/shard/expired_private.h"
-#include "engine/shard/prevalidated.h"
-#include "engine/shard/producer_limit.h"
-#include "engine/shard/sequence_gaps.h"
+#include "engine/shard/produce/expired_private.h"
+#include "engine/shard/produce/prevalidated.h"
+#include "engine/shard/produce/producer_limit.h"
+#include "engine/shard/produce/sequence_gaps.h"
 
 #include <errno.h>
 #include <stdio.h>

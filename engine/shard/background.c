@@ -16,7 +16,7 @@
 #include "engine/io/space.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/journal/producer_file.h"
-#include "engine/shard/disk_space.h"
+#include "engine/shard/space/disk_space.h"
 
 #include <errno.h>
 #include <stdlib.h>

@@ -20,7 +20,7 @@
 #include "engine/base/time_units.h"
 #include "engine/base/vec.h"
 #include "engine/io/offload.h"
-#include "engine/shard/recent_failures.h"
+#include "engine/shard/health/recent_failures.h"
 
 enum { SETTINGS_MS = 5000, TURN_POLL_MS = 10 };
 enum { LANES = 1 + CLEANER_SIDES, SHORTER = 8 };

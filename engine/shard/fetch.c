@@ -9,10 +9,10 @@
 // responses, each one says until when its consumer's next request is delayed: for sluice.coalesce.us at most.
 #include "engine/log/old_end.h"
 #include "engine/log/segment/cache.h"
-#include "engine/shard/fetch_cursor.h"
-#include "engine/shard/pins.h"
+#include "engine/shard/fetch/fetch_cursor.h"
+#include "engine/shard/fetch/pins.h"
 #include "engine/shard/shard_private.h"
-#include "engine/shard/damage_probe.h"
+#include "engine/shard/replication/damage_probe.h"
 
 #include <errno.h>
 #include <stdlib.h>

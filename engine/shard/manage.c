@@ -6,7 +6,7 @@
 #include "engine/log/journal/bulk.h"
 #include "engine/log/keep.h"
 #include "engine/log/move.h"
-#include "engine/shard/rounds.h"
+#include "engine/shard/background/rounds.h"
 
 #include <errno.h>
 #include <stdio.h>

@@ -6,11 +6,11 @@
 #include "engine/log/journal/producer_file.h"
 #include "engine/log/segment/cache.h"
 #include "engine/io/shortage.h"
-#include "engine/shard/pins.h"
-#include "engine/shard/disk_space.h"
-#include "engine/shard/fetch_cursor.h"
-#include "engine/shard/sequence_gaps.h"
-#include "engine/shard/scrub.h"
+#include "engine/shard/fetch/pins.h"
+#include "engine/shard/space/disk_space.h"
+#include "engine/shard/fetch/fetch_cursor.h"
+#include "engine/shard/produce/sequence_gaps.h"
+#include "engine/shard/background/scrub.h"
 #include "engine/shard/shard_private.h"
 
 #include <errno.h>

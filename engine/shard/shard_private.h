@@ -3,7 +3,7 @@
 #define SLUICE_ENGINE_SHARD_SHARD_PRIVATE_H
 
 #include "engine/base/log.h"
-#include "engine/shard/replica_private.h"
+#include "engine/shard/replication/replica_private.h"
 #include "engine/base/table.h"
 #include "engine/batch/convert.h"
 #include "engine/batch/lane.h"
@@ -11,10 +11,10 @@
 #include "engine/log/segment/growth.h"
 #include "engine/log/segment/trash.h"
 #include "engine/log/tier/tier.h"
-#include "engine/shard/catch_up.h"
-#include "engine/shard/checkpoint_pace.h"
-#include "engine/shard/health.h"
-#include "engine/shard/move.h"
+#include "engine/shard/replication/catch_up.h"
+#include "engine/shard/background/checkpoint_pace.h"
+#include "engine/shard/health/health.h"
+#include "engine/shard/background/move.h"
 #include "engine/shard/producers.h"
 #include "engine/shard/refusals.h"
 #include "engine/shard/shard.h"

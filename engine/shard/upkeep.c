@@ -4,10 +4,10 @@
 // Retention looks at every log each retention_check_ms. A sweep that waits for one log does not delay the next, which passes that
 // log by. Files of removed segments are unlinked when their delay is over, by
 // one fiber, so that a file system that is slow at it holds up nothing else. On a full disk neither waits.
-#include "engine/shard/scrub.h"
+#include "engine/shard/background/scrub.h"
 #include "engine/io/expiry_clock.h"
-#include "engine/shard/disk_space.h"
-#include "engine/shard/producer_limit.h"
+#include "engine/shard/space/disk_space.h"
+#include "engine/shard/produce/producer_limit.h"
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/time_units.h"

@@ -20,7 +20,7 @@
 #include "engine/log/clean/repair.h"
 #include "engine/log/segment/segment.h"
 #include "engine/shard/shard_private.h"
-#include "engine/shard/watch_track_private.h"
+#include "engine/shard/fetch/watch_track_private.h"
 
 #include <stdlib.h>
 #include <string.h>

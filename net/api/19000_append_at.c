@@ -6,7 +6,7 @@
 
 #include "engine/base/canary.h"
 #include "engine/meta/mirror_topic.h"
-#include "net/detach.h"
+#include "net/memory/detach.h"
 #include "proto/gen/append_at_request.h"
 #include "proto/gen/append_at_response.h"
 #include "proto/gen/keys.h"

@@ -16,8 +16,8 @@
 
 #include "engine/base/sbuf.h"
 #include "engine/io/threads/threads.h"
-#include "engine/shard/cpu_use.h"
-#include "net/checkup_report.h"
+#include "engine/shard/health/cpu_use.h"
+#include "net/monitoring/checkup_report.h"
 #include "proto/checkup.h"
 #include "proto/gen/describe_configs_request.h"
 #include "proto/gen/describe_configs_response.h"

@@ -7,7 +7,7 @@
 #include "net/api/common.h"
 
 #include "engine/meta/future_dirs.h"
-#include "engine/shard/move.h"
+#include "engine/shard/background/move.h"
 #include "proto/gen/alter_replica_log_dirs_request.h"
 #include "proto/gen/alter_replica_log_dirs_response.h"
 

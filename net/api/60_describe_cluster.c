@@ -9,8 +9,8 @@
 #include "net/api/common.h"
 
 #include "engine/meta/features.h"
-#include "engine/shard/health.h"
-#include "net/http_pages.h"
+#include "engine/shard/health/health.h"
+#include "net/monitoring/http_pages.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
 

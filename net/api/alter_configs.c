@@ -3,7 +3,7 @@
 
 #include "net/cluster/cluster.h"
 #include "net/auth/audit.h"
-#include "net/renew.h"
+#include "net/tls/renew.h"
 
 #include <stdlib.h>
 #include <string.h>

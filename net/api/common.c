@@ -2,7 +2,7 @@
 #include "net/api/common.h"
 
 #include "engine/log/format/textfiles.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 
 #include "engine/base/hash.h"
 

@@ -1,7 +1,7 @@
 // A group's coordinator reports its lag. For partitions of which it has no in-sync replica, it gets the start
 // and end offsets from their leaders.
 #include "net/cluster/cluster.h"
-#include "net/overview.h"
+#include "net/monitoring/overview.h"
 
 #include "proto/gen/keys.h"
 #include "proto/gen/list_offsets_request.h"

@@ -10,7 +10,7 @@
 #include "engine/base/hash.h"
 #include "engine/base/time_units.h"
 #include "engine/coord/txn/entry.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 #include "net/api/groups.h"
 #include "proto/gen/add_partitions_to_txn_response.h"
 #include "proto/gen/keys.h"

@@ -7,7 +7,7 @@
 //
 // Where any shard's records suffice (min_bytes of 1, or one shard only), a watch that fires pushes them with its notice (shard.h), and
 // they complete the response. Else a next round runs when one fires. At the deadline a last round responds with whatever it brings.
-// Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/pace.h).
+// Records are spliced into the response from the shards' memory, which is pinned until they are sent (net/memory/pace.h).
 //
 // A consumer of many partitions visits only those that have changed (fetch_track.c).
 //
@@ -24,7 +24,7 @@
 #include "net/fetch/fetch.h"
 
 #include "engine/base/canary.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 enum { MIN_BYTES_MAX = 2 << 20, BATCHES_SINCE = 4, RACKS_SINCE = 11 };
 
 // ---- pins --------------------------------------------------------------------------------------------------------------

@@ -3,7 +3,7 @@
 #include "net/fetch/session_ends.h"
 
 #include "engine/base/canary.h"
-#include "net/detach.h"
+#include "net/memory/detach.h"
 
 #include <string.h>
 

@@ -18,7 +18,7 @@
 #include "engine/base/kerr.h"
 #include "engine/base/list.h"
 #include "engine/base/table.h"
-#include "net/gauges.h"
+#include "net/monitoring/gauges.h"
 #include "proto/codec.h"
 
 enum {

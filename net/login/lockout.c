@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "engine/shard/recent_failures.h"
+#include "engine/shard/health/recent_failures.h"
 
 static void note(struct conn *c, enum recent_kind kind, const char *why)
 {

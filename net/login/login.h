@@ -6,7 +6,7 @@
 #ifndef SLUICE_NET_LOGIN_LOGIN_H
 #define SLUICE_NET_LOGIN_LOGIN_H
 
-#include "net/gauges.h"
+#include "net/monitoring/gauges.h"
 #include "net/net_private.h"
 
 // ---- preauth_limits.c -------------------------------------------------------------------------------------------------------

@@ -8,7 +8,7 @@
 #include "engine/config/dead_letters.h"
 #include "engine/coord/share/letters.h"
 #include "engine/io/expiry_clock.h"
-#include "engine/shard/recent_failures.h"
+#include "engine/shard/health/recent_failures.h"
 #include "net/cluster/cluster.h"
 #include "proto/gen/produce_request.h"
 #include "proto/gen/produce_response.h"

@@ -3,7 +3,7 @@
 #ifndef SLUICE_NET_SHARE_SHARE_H
 #define SLUICE_NET_SHARE_SHARE_H
 
-#include "net/gauges.h"
+#include "net/monitoring/gauges.h"
 #include "net/net_private.h"
 
 enum { NET_SHARE = MSG_OP(SVC_NET, 220) }; // between net services; a request, replied at once

@@ -3,7 +3,7 @@
 
 #include "engine/base/state_budget.h"
 #include "engine/config/memory_plan.h"
-#include "net/http_pages.h"
+#include "net/monitoring/http_pages.h"
 
 #include <ctype.h>
 #include <math.h>

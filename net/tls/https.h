@@ -6,7 +6,7 @@
 #define SLUICE_NET_TLS_HTTPS_H
 
 #include "engine/config/config.h"
-#include "engine/httpd/server.h"
+#include "net/httpd/server.h"
 
 struct https;
 

@@ -1,7 +1,7 @@
 // See net.h.
 #include "tests/rig/net.h"
 
-#include "engine/shard/pins.h"
+#include "engine/shard/fetch/pins.h"
 
 // ---- the image -----------------------------------------------------------------------------------------------------------
 struct meta_image image = {

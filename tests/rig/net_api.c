@@ -3,9 +3,9 @@
 
 #include "engine/meta/control/control.h"
 #include "engine/meta/future_dirs.h"
-#include "engine/shard/move.h"
+#include "engine/shard/background/move.h"
 #include "net/conversion.h"
-#include "net/traffic.h"
+#include "net/monitoring/traffic.h"
 
 static void rig_io_bell(struct io *from, struct io *to) {}
 

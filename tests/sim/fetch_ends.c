@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "engine/shard/replica.h"
+#include "engine/shard/replication/replica.h"
 #include "net/fetch/fetch_observer.h"
 
 static struct run *run;

@@ -8,7 +8,7 @@
 
 #include "engine/batch/record.h"
 #include "engine/log/summary.h"
-#include "engine/shard/catch_up.h"
+#include "engine/shard/replication/catch_up.h"
 #include "tests/sim/compactions.h"
 #include "tests/sim/payload.h"
 #include "tests/sim/script.h"

@@ -1,9 +1,9 @@
 // Logs that follow a leader whose mind changes all the time (rule S14): they are fed, cut, begun anew and cut again, beside
-// retention and compaction, in lives that end at any moment. No network: a fiber speaks for the leader (engine/shard/replica.h).
+// retention and compaction, in lives that end at any moment. No network: a fiber speaks for the leader (engine/shard/replication/replica.h).
 #ifndef SLUICE_TESTS_SIM_FOLLOWER_H
 #define SLUICE_TESTS_SIM_FOLLOWER_H
 
-#include "engine/shard/replica.h"
+#include "engine/shard/replication/replica.h"
 #include "tests/sim/life.h"
 
 enum { COPY_BATCHES = 400, COPY_PRODUCERS = 5, COPY_FIRST_TXN = 3 };

@@ -8,7 +8,7 @@
 #include "engine/base/must.h"
 #include "engine/coord/runtime/coord.h"
 #include "engine/coord/share/state.h"
-#include "engine/mirror/status.h"
+#include "tools/mirror/status.h"
 
 enum { TOPICS_NAMED = 10 }; // those that get a line each
 

@@ -8,7 +8,7 @@
 #include "engine/base/err.h"
 #include "engine/config/config_env.h"
 #include "engine/config/memory_plan.h"
-#include "engine/shard/producer_limit.h"
+#include "engine/shard/produce/producer_limit.h"
 #include "engine/io/offload.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"

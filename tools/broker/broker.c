@@ -2,7 +2,7 @@
 
 #include "engine/config/roles.h"
 #include "engine/io/offload.h"
-#include "engine/shard/fragile_topics.h"
+#include "engine/shard/health/fragile_topics.h"
 
 #include <errno.h>
 #include <stdlib.h>

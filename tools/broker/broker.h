@@ -25,7 +25,7 @@ void broker_set_prefault(struct broker *b, struct prefault *f);
 int broker_start_cleaner_threads(struct broker *b);
 // Before the shutdown: `fn` is called, on any reactor, if stuck requests hold it up. It should end the process.
 void broker_on_stuck_shutdown(struct broker *b, void (*fn)(void));
-// Before broker_boot: the metrics endpoint (net/endpoint.h), which outlives the broker; NULL: none.
+// Before broker_boot: the metrics endpoint (net/monitoring/endpoint.h), which outlives the broker; NULL: none.
 void broker_set_endpoint(struct broker *b, struct endpoint *e);
 // Before broker_boot: the clients in this process that use its listeners' stores (net/tls/tls.h), and outlive the broker.
 struct tls_borrower;

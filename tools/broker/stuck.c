@@ -1,4 +1,4 @@
-// Each reactor samples its bounded resources once a second (engine/shard/resources.h), exports them as metrics, and reports those
+// Each reactor samples its bounded resources once a second (engine/shard/health/resources.h), exports them as metrics, and reports those
 // for which requests wait without progress. It samples its CPU time too, and one of them the limits (limit_watch.h).
 #include "tools/broker/broker_private.h"
 

@@ -5,7 +5,7 @@
 #ifndef SLUICE_TOOLS_CHECKUP_CHECKUP_H
 #define SLUICE_TOOLS_CHECKUP_CHECKUP_H
 
-#include "engine/shard/slow_brokers.h"
+#include "engine/shard/health/slow_brokers.h"
 #include "proto/gen/list_partition_reassignments_response.h"
 #include "proto/gen/metadata_response.h"
 

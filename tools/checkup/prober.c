@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 #include "proto/checkup.h"
 
 static bool begins_with(struct kp_str text, const char *prefix)

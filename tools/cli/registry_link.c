@@ -10,7 +10,7 @@
 #include "engine/base/time_units.h"
 #include "engine/client/admin.h"
 #include "engine/http/client.h"
-#include "engine/httpd/head.h"
+#include "net/httpd/head.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
 #include "proto/gen/keys.h"

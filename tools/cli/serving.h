@@ -2,7 +2,7 @@
 #ifndef SLUICE_TOOLS_CLI_SERVING_H
 #define SLUICE_TOOLS_CLI_SERVING_H
 
-#include "engine/httpd/server.h"
+#include "net/httpd/server.h"
 #include "tools/cli/cli.h"
 
 // Calls `serve` with the certificate of --tls-cert and --tls-key, or with none. Returns the exit status.

@@ -22,8 +22,9 @@ sluice_lto_files(engine/log/journal cache_ring cache_ring_buffer cache_ring_form
 sluice_lto_files(engine/log/journal journal journal_file journal_format journal_group journal_run)
 sluice_lto_files(engine/log/segment extent index_table indexes retained segment)
 sluice_lto_files(engine/meta agent)
-sluice_lto_files(engine/shard acks append append_prefetch fetch pins prevalidated sequence_gaps shard watch)
-sluice_lto_files(net census net out req)
+sluice_lto_files(engine/shard append fetch fetch/pins shard watch)
+sluice_lto_files(engine/shard/produce acks append_prefetch prevalidated sequence_gaps)
+sluice_lto_files(net monitoring/census net out req)
 sluice_lto_files(net/api 00_produce common)
 sluice_lto_files(net/fetch 01_fetch fetch_answer fetch_keep fetch_session)
 # At -O2 gcc only inlines functions of up to 15 instructions.

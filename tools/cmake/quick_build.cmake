@@ -18,8 +18,8 @@ endfunction()
 # Runs at startup, or when somebody asks. This saves two fifths.
 sluice_optimise(g tools/access/ tools/broker/ tools/checkup/ tools/cli/ tools/console/ tools/registry/ tools/sluice/ tools/sluiced/
                 tools/zookeeper/
-  engine/registry/ "engine/.*_re2\\.cc" "engine/config/config_(checks|env|file|legacy|listeners|print|providers|resource|un)"
-  "engine/auth/(jks|keystore|pem|pkcs12|truststore)" "engine/mirror/(acls|compare|cut|findings|move|promot|report|status|topics)"
+  "engine/.*_re2\\.cc" "engine/config/config_(checks|env|file|legacy|listeners|print|providers|resource|un)"
+  "engine/auth/(jks|keystore|pem|pkcs12|truststore)" "tools/mirror/(acls|compare|cut|findings|move|promot|report|status|topics)"
   "net/api/[0-9_]+(describe|create|delete)_" "net/api/.*(acls|configs|token|quotas|credentials|reassignments)"
   tests/unit/ tests/rig/)
 # Runs for each change of the metadata, or for each record that a command reads or writes. This saves a quarter.

@@ -1,7 +1,10 @@
-# A room is a static library made of every .c and .cc below its folder.
+# A room is a static library made of every .c and .cc below its folder. A room inside that folder is declared first, and keeps its files.
 # sluice_room(NAME DIR DEPS...)
 function(sluice_room name dir)
   file(GLOB_RECURSE srcs CONFIGURE_DEPENDS ${dir}/*.c ${dir}/*.cc)
+  get_property(taken DIRECTORY PROPERTY SLUICE_TAKEN_SOURCES)
+  list(REMOVE_ITEM srcs ${taken})
+  set_property(DIRECTORY APPEND PROPERTY SLUICE_TAKEN_SOURCES ${srcs})
   if(NOT srcs)
     add_library(sluice_${name} INTERFACE)
     target_link_libraries(sluice_${name} INTERFACE sluice_flags ${ARGN})

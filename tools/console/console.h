@@ -9,7 +9,7 @@
 #include "engine/client/client.h"
 #include "engine/client/security.h"
 #include "engine/base/metrics.h"
-#include "engine/httpd/server.h"
+#include "net/httpd/server.h"
 
 struct console;
 

@@ -1,7 +1,7 @@
 // This file serves the status of mirrors. Reading it means reading the whole state topic, so a view keeps the response for a while.
 #include "tools/console/console_private.h"
 
-#include "engine/mirror/status.h"
+#include "tools/mirror/status.h"
 
 enum { FRESH_SHARE = 20 }; // the response is kept for this multiple of the time that it took
 enum { LATE_MS = 3000 };   // a report that is later than this is overdue

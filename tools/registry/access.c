@@ -9,7 +9,7 @@
 #include "engine/base/base64.h"
 #include "engine/base/log.h"
 #include "engine/base/text.h"
-#include "engine/registry/names.h"
+#include "tools/registry/store/names.h"
 
 #define ACLS_OLDEST_NS (60 * SECOND)
 enum { CREDENTIALS_MAX = 2048 };

@@ -5,7 +5,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/registry/names.h"
+#include "tools/registry/store/names.h"
 
 const char *registry_query(const struct exchange *x, const char *name)
 {

@@ -6,7 +6,7 @@
 
 #include "engine/base/log.h"
 #include "engine/base/must.h"
-#include "engine/registry/names.h"
+#include "tools/registry/store/names.h"
 
 // In a path, S is a subject or an alias of one, N a subject's name as it is, C a context, and # the exchange's item.
 static const struct registry_route ROUTES[] = {

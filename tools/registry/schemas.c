@@ -5,8 +5,8 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/registry/names.h"
-#include "engine/registry/portable.h"
+#include "tools/registry/store/names.h"
+#include "tools/registry/store/portable.h"
 
 enum { SCHEMAS_PER_PAGE = 1000 }; // without a limit in the query, as in Confluent's registry
 

@@ -2,7 +2,7 @@
 //
 // Of the server's memory, three quarters are for the store, and an eighth each for large requests and large responses. Small ones
 // are bounded by the number of connections. A large request takes memory in two steps, and may wait for each: for its bytes as they
-// arrive (engine/httpd/server.h), and for its copies once it is complete. A large response that finds no room is replaced by an error,
+// arrive (net/httpd/server.h), and for its copies once it is complete. A large response that finds no room is replaced by an error,
 // since waiting would not free its memory.
 #include "tools/registry/server_private.h"
 

@@ -1,4 +1,4 @@
-// The schema registry's server (docs/REGISTRY.md) offers the REST API of Confluent's registry on top of engine/registry. It is a client of
+// The schema registry's server (docs/REGISTRY.md) offers the REST API of Confluent's registry on top of tools/registry/store. It is a client of
 // the cluster, also inside sluiced, so none of its work runs on a broker's reactors.
 //
 // Everything belongs to one reactor's thread, which it may block while names are resolved and passwords are hashed.
@@ -6,8 +6,8 @@
 #define SLUICE_TOOLS_REGISTRY_SERVER_H
 
 #include "engine/client/security.h"
-#include "engine/httpd/server.h"
-#include "engine/registry/registry.h"
+#include "net/httpd/server.h"
+#include "tools/registry/store/registry.h"
 
 struct limit_gauge;
 struct registry_server;

@@ -8,7 +8,7 @@
 #include "engine/base/json_write.h"
 #include "engine/base/limit_gauges.h"
 #include "engine/base/time_units.h"
-#include "engine/httpd/target.h"
+#include "net/httpd/target.h"
 #include "engine/io/fiber.h"
 #include "tools/registry/server.h"
 

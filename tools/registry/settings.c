@@ -6,7 +6,7 @@
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/base/text.h"
-#include "engine/registry/names.h"
+#include "tools/registry/store/names.h"
 
 enum { MEMBERS_MAX = 100 }; // of a request
 

@@ -3,7 +3,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
-#include "engine/registry/names.h"
+#include "tools/registry/store/names.h"
 
 // ---- reading ---------------------------------------------------------------------------------------------------------
 static bool is_listed(const struct exchange *x, bool deleted)

@@ -1,9 +1,9 @@
-// The daemon runs its metrics endpoint (net/endpoint.h) by these calls, in this order. Without
+// The daemon runs its metrics endpoint (net/monitoring/endpoint.h) by these calls, in this order. Without
 // sluice.metrics.listener they do nothing.
 #ifndef SLUICE_TOOLS_SLUICED_METRICS_H
 #define SLUICE_TOOLS_SLUICED_METRICS_H
 
-#include "net/endpoint.h"
+#include "net/monitoring/endpoint.h"
 
 // Before the boot: probes get responses from now on. False: the reason is logged, and the broker does not start.
 bool daemon_metrics_open(const struct config *cfg);

@@ -6,7 +6,7 @@
 
 #include "engine/base/must.h"
 
-// Once a second, a broker moves each gauge a quarter of the way to its latest sample (engine/shard/cpu_use.c, engine/io/disk_use.c).
+// Once a second, a broker moves each gauge a quarter of the way to its latest sample (engine/shard/health/cpu_use.c, engine/io/disk_use.c).
 static const double KEPT_EACH_SECOND = 0.75;
 static const double SECONDS_MIN =
     1.9; // A shorter time may have only one sample, and that is partly of the time before.

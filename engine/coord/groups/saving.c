@@ -8,7 +8,7 @@
 #include "engine/coord/groups/groups_file.h"
 #include "engine/coord/runtime/runtime.h"
 #include "engine/io/fiber.h"
-#include "engine/shard/kept_groups.h"
+#include "engine/shard/space/kept_groups.h"
 
 static pthread_mutex_t shared_lock = PTHREAD_MUTEX_INITIALIZER;
 

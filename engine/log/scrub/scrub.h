@@ -1,4 +1,4 @@
-// Scrubbing reads all files of one log from the disk, in small steps, and checks them. engine/shard/scrub.h decides when.
+// Scrubbing reads all files of one log from the disk, in small steps, and checks them. engine/shard/background/scrub.h decides when.
 //
 // Files are opened by path and read with O_DIRECT. So a removed file is noticed although the log has it open, and no cache is
 // used or filled. Between two steps nothing of the log is held, and it may change in any way.

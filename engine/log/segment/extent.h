@@ -24,7 +24,7 @@ struct extent {
     uint32_t pos;
     uint32_t cap, len;
     uint32_t refs;
-    uint32_t pins;    // pieces of fetch responses among `refs` (engine/shard/pins.h)
+    uint32_t pins;    // pieces of fetch responses among `refs` (engine/shard/fetch/pins.h)
     uint64_t *pinned; // while there are any: the sum in which `cap` counts
     int64_t
         first_offset; // only of remote records, for which file_id and pos name their object and their place in it

@@ -4,7 +4,7 @@
 // into the state of single replicas. From then on the file repeats that state, until the metadata shows it.
 #include "engine/meta/node/node_private.h"
 
-#include "engine/shard/move.h"
+#include "engine/shard/background/move.h"
 
 enum { LOGGED_MAX = 100 }; // replicas, for one image
 

@@ -11,7 +11,7 @@
 #include "engine/meta/cordons.h"
 #include "engine/meta/node_flags.h"
 #include "engine/meta/replica_needs.h"
-#include "engine/shard/fragile_topics.h"
+#include "engine/shard/health/fragile_topics.h"
 #include "proto/gen/broker_heartbeat_request.h"
 #include "proto/gen/broker_heartbeat_response.h"
 #include "proto/gen/broker_registration_request.h"

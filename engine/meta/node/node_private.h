@@ -26,8 +26,8 @@
 #include "engine/meta/node/node.h"
 #include "engine/meta/node/verdict.h"
 #include "engine/raft/raft.h"
-#include "engine/shard/health.h"
-#include "engine/shard/remedy.h"
+#include "engine/shard/health/health.h"
+#include "engine/shard/health/remedy.h"
 
 #define NODE_MS UINT64_C(1000000)
 

@@ -7,7 +7,7 @@
 #include "engine/meta/control/control.h"
 #include "engine/meta/node/node_private.h"
 #include "engine/meta/replica_needs.h"
-#include "engine/shard/isr_census.h"
+#include "engine/shard/replication/isr_census.h"
 #include "engine/shard/shard.h"
 #include "proto/gen/broker_heartbeat_request.h"
 #include "proto/gen/broker_heartbeat_response.h"

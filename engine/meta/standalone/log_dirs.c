@@ -7,7 +7,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/vec.h"
-#include "engine/shard/move.h"
+#include "engine/shard/background/move.h"
 #include "proto/gen/broker_registration_change_record.h"
 #include "proto/gen/partition_change_record.h"
 

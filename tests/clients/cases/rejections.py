@@ -22,8 +22,9 @@ from lib.wait import free_port, wait_until
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 CODES = {name: int(code) for code, name in re.findall(r"X\((-?\d+), (\w+),", (ROOT / "engine/base/kerr_table.h").read_text())}
 # The files whose errors can reach a response of Produce.
-SOURCES = """net/api/00_produce.c net/cluster/txn_verify.c net/prevalidate.c engine/batch/validate*.c engine/batch/convert.c
-    engine/shard/a[cp]*.c engine/shard/background.c engine/shard/resends.c engine/log/format/producer_state.c engine/coord/txn/entry.c"""
+SOURCES = """net/api/00_produce.c net/cluster/txn_verify.c net/produce/prevalidate.c engine/batch/validate*.c engine/batch/convert.c
+    engine/shard/append.c engine/shard/produce/a[cp]*.c engine/shard/background.c engine/shard/produce/resends.c
+    engine/log/format/producer_state.c engine/coord/txn/entry.c"""
 IN_A_CLUSTER = {"NOT_LEADER_OR_FOLLOWER", "NOT_ENOUGH_REPLICAS", "REQUEST_TIMED_OUT", "CONCURRENT_TRANSACTIONS"}
 NEVER_SENT = {
     "NONE",

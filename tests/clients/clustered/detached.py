@@ -1,4 +1,4 @@
-"""A request that has given its frame back reads nothing of it, also if it fails afterwards (net/detach.h)."""
+"""A request that has given its frame back reads nothing of it, also if it fails afterwards (net/memory/detach.h)."""
 
 import contextlib
 from concurrent.futures import ThreadPoolExecutor

@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "engine/base/sbuf.h"
-#include "engine/httpd/head.h"
+#include "net/httpd/head.h"
 #include "tools/console/token.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

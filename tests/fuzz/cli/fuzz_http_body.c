@@ -2,9 +2,9 @@
 #include <string.h>
 
 #include "engine/base/text.h"
-#include "engine/httpd/chunks.h"
-#include "engine/httpd/head.h"
-#include "engine/httpd/target.h"
+#include "net/httpd/chunks.h"
+#include "net/httpd/head.h"
+#include "net/httpd/target.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

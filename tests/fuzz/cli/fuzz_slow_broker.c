@@ -1,6 +1,6 @@
 // A leader's report of a slow broker.
 #include "engine/base/must.h"
-#include "engine/shard/slow_brokers.h"
+#include "engine/shard/health/slow_brokers.h"
 #include "tools/checkup/checkup.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

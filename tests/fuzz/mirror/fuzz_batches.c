@@ -1,6 +1,6 @@
 // Any bytes as the records of a source's fetch response. The first batch gets a correct CRC, so that its records are reached.
 #include "engine/base/must.h"
-#include "engine/mirror/batches.h"
+#include "tools/mirror/batches.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

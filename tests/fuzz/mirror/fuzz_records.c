@@ -3,7 +3,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sbuf.h"
-#include "engine/mirror/records.h"
+#include "tools/mirror/records.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

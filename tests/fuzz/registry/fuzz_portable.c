@@ -2,7 +2,7 @@
 #include <string.h>
 
 #include "engine/base/must.h"
-#include "engine/registry/portable.h"
+#include "tools/registry/store/portable.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -1,11 +1,11 @@
 // Any bytes as records of the registry's topic: lines that are a key, a tab and a value, or only a key for a tombstone. The store's tables
 // must agree, and a store that is written out and read again must have the same versions.
-#include "engine/registry/content.h"
-#include "engine/registry/names.h"
-#include "engine/registry/records.h"
-#include "engine/registry/settings.h"
-#include "engine/registry/store.h"
-#include "engine/registry/values.h"
+#include "tools/registry/store/content.h"
+#include "tools/registry/store/names.h"
+#include "tools/registry/store/records.h"
+#include "tools/registry/store/settings.h"
+#include "tools/registry/store/store.h"
+#include "tools/registry/store/values.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

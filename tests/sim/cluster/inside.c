@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "engine/base/hash.h"
-#include "engine/shard/replica.h"
+#include "engine/shard/replication/replica.h"
 
 struct look {
     struct cluster *c;

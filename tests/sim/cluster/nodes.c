@@ -7,7 +7,7 @@
 
 #include "engine/base/log.h"
 #include "engine/config/memory_plan.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 #include "tests/sim/bounds.h"
 #include "tests/sim/life.h"
 #include "tests/sim/sharers.h"

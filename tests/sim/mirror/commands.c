@@ -9,7 +9,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/sbuf.h"
-#include "engine/mirror/plan.h"
+#include "tools/mirror/plan.h"
 #include "tests/sim/steer.h"
 
 enum { GROUPS = 2, WAIT_MS = 1200, REREADS = 100, STATUS_TRIES = 5 };

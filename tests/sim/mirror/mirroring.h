@@ -1,4 +1,4 @@
-// A mirror into a simulated cluster, which has all its usual faults meanwhile. The copiers and the promotion are engine/mirror's.
+// A mirror into a simulated cluster, which has all its usual faults meanwhile. The copiers and the promotion are tools/mirror's.
 //
 //   machines.c  the source, a standalone broker; one or two copiers; their crashes and broken links
 //   source.c    its topics, and those who write, delete and commit there

@@ -3,7 +3,7 @@
 #define SLUICE_TESTS_SIM_MIRROR_MIRRORING_PRIVATE_H
 
 #include "engine/config/mirror_setting.h"
-#include "engine/mirror/mirror.h"
+#include "tools/mirror/mirror.h"
 #include "proto/gen/keys.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/mirror/mirroring.h"

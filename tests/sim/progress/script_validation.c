@@ -1,4 +1,4 @@
-// Batches that a network thread validates for the shard (net/prevalidate.h).
+// Batches that a network thread validates for the shard (net/produce/prevalidate.h).
 #include "tests/sim/progress/client.h"
 #include "tests/sim/progress/progress.h"
 #include "tests/sim/progress/scripts.h"

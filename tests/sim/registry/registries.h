@@ -1,4 +1,4 @@
-// Three schema registries on a simulated cluster, which has all its usual faults meanwhile. They are engine/registry's, with a parser of
+// Three schema registries on a simulated cluster, which has all its usual faults meanwhile. They are tools/registry/store's, with a parser of
 // the simulator's own.
 //
 //   nodes.c    their processes, crashes and broken links, and the parser

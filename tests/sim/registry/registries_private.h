@@ -4,7 +4,7 @@
 #ifndef SLUICE_TESTS_SIM_REGISTRY_REGISTRIES_PRIVATE_H
 #define SLUICE_TESTS_SIM_REGISTRY_REGISTRIES_PRIVATE_H
 
-#include "engine/registry/registry.h"
+#include "tools/registry/store/registry.h"
 #include "tests/sim/cluster/cluster.h"
 #include "tests/sim/registry/registries.h"
 

@@ -9,7 +9,7 @@
 #include "engine/log/format/tier_footer.h"
 #include "engine/log/tier/tier.h"
 #include "engine/meta/meta.h"
-#include "engine/shard/replica.h"
+#include "engine/shard/replication/replica.h"
 #include "tests/sim/mirror/mirroring.h"
 #include "tests/sim/wrong_clocks.h"
 

@@ -5,7 +5,7 @@
 #include "aged_node.h"
 #include "memory_store.h"
 
-#include "engine/shard/move.h"
+#include "engine/shard/background/move.h"
 #include "tests/rig/meta.h"
 #include "tests/unit/base/sample.h"
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "engine/httpd/head.h"
+#include "net/httpd/head.h"
 #include "tools/console/series.h"
 #include "tools/console/token.h"
 

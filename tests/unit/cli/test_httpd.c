@@ -9,9 +9,9 @@
 #include <string.h>
 
 #include "engine/base/rand.h"
-#include "engine/httpd/chunks.h"
-#include "engine/httpd/head.h"
-#include "engine/httpd/target.h"
+#include "net/httpd/chunks.h"
+#include "net/httpd/head.h"
+#include "net/httpd/target.h"
 
 static void chunks_of_any_size_give_the_body(void **state)
 {

@@ -10,7 +10,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/rand.h"
-#include "engine/mirror/copier_private.h"
+#include "tools/mirror/copier_private.h"
 
 enum { RECORDS_MAX = 200, PRODUCERS = 3, BATCHES = 40 };
 

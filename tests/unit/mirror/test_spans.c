@@ -6,7 +6,7 @@
 #include <cmocka.h>
 
 #include "engine/base/rand.h"
-#include "engine/mirror/spans.h"
+#include "tools/mirror/spans.h"
 
 enum { STEPS = 40, OFFSETS = 128, MARKER = 0, SOURCE = MIRROR_FETCHED, TARGET = MIRROR_RETURNED };
 

@@ -1,10 +1,10 @@
 // The metrics endpoint: pages, bad requests, slow ones, too many at once, and stage stamps of a produce.
 #include "tests/rig/net.h"
 
-#include "engine/httpd/server.h"
+#include "net/httpd/server.h"
 #include "engine/io/fiber.h"
-#include "engine/shard/health.h"
-#include "net/endpoint.h"
+#include "engine/shard/health/health.h"
+#include "net/monitoring/endpoint.h"
 
 enum { HTTP_PORT = 19464 };
 static const char *const http_cfg[] = {"sluice.metrics.listener=127.0.0.1:19464", NULL};

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "net/http_pages.h"
+#include "net/monitoring/http_pages.h"
 
 static struct overview_node nodes[] = {{.id = 1, .address = "a:9092"}, {.id = 2, .address = "b:9092"}};
 static struct overview_topic topics[] = {

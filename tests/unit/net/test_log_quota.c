@@ -8,7 +8,7 @@
 
 #include "engine/base/rand.h"
 #include "engine/base/time_units.h"
-#include "net/log_quota.h"
+#include "net/monitoring/log_quota.h"
 
 enum { SEEDS = 20, CONNECTIONS = 40, QUIET = CONNECTIONS, PER_SECOND = 200 };
 

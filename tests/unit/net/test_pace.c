@@ -1,4 +1,4 @@
-// What responses hold while their peers are paused, slow or unreachable (net/pace.h).
+// What responses hold while their peers are paused, slow or unreachable (net/memory/pace.h).
 #include "tests/rig/net.h"
 
 #include "engine/base/log.h"

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "engine/base/rand.h"
-#include "net/traffic.h"
+#include "net/monitoring/traffic.h"
 
 enum { MEMORY = 4 << 20, HEAVY = 4, CLIENTS = 20000 };
 

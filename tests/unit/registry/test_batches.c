@@ -10,7 +10,7 @@
 
 #include "engine/base/must.h"
 #include "engine/batch/legacy.h"
-#include "engine/registry/registry_private.h"
+#include "tools/registry/store/registry_private.h"
 
 static struct registry g;
 static struct sbuf fetched;

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "engine/registry/portable.h"
+#include "tools/registry/store/portable.h"
 
 static bool becomes(const char *type, const char *text, const char *wanted)
 {

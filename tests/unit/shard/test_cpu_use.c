@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "engine/shard/cpu_use.h"
+#include "engine/shard/health/cpu_use.h"
 
 enum { REACTORS = 4 };
 

@@ -1,5 +1,5 @@
-// engine/shard/fragile_topics.h against a list of each topic's last write.
-#include "engine/shard/fragile_topics.h"
+// engine/shard/health/fragile_topics.h against a list of each topic's last write.
+#include "engine/shard/health/fragile_topics.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,7 +9,7 @@
 
 #include "engine/base/rand.h"
 #include "engine/base/time_units.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 
 static struct health h;
 

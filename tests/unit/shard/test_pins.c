@@ -1,9 +1,9 @@
-// The count of what responses pin, and reading their records again (engine/shard/pins.h).
+// The count of what responses pin, and reading their records again (engine/shard/fetch/pins.h).
 #include "tests/rig/shard.h"
 
 #include "engine/log/cut/cut.h"
 #include "engine/log/reread.h"
-#include "engine/shard/pins.h"
+#include "engine/shard/fetch/pins.h"
 
 enum { VALUE = 50000, BATCHES = 12, COPIED = 1000, DELAY_MS = 2000 };
 

@@ -1,7 +1,7 @@
 // A shard at the limit of producer entries, as a leader and as a follower, in simulated time.
 #include "engine/base/state_budget.h"
 #include "engine/log/format/producer_budget.h"
-#include "engine/shard/producer_limit.h"
+#include "engine/shard/produce/producer_limit.h"
 #include "tests/rig/shard.h"
 #include "tests/unit/shard/limits_rig.h"
 

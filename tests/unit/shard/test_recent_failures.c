@@ -8,7 +8,7 @@
 
 #include "engine/base/must.h"
 #include "engine/base/rand.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 
 enum { STEPS = 400, MINUTE_S = 60 };
 #define SECOND UINT64_C(1000000000)

@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "engine/base/rand.h"
-#include "engine/shard/refused_ids.h"
+#include "engine/shard/produce/refused_ids.h"
 
 static void a_key_stays_for_one_to_two_periods(void **state)
 {

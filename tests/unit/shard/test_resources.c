@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "engine/shard/resources.h"
+#include "engine/shard/health/resources.h"
 
 enum { SAMPLES = 10 * RESOURCE_STUCK_SAMPLES, NEVER = SAMPLES + 1 };
 

@@ -8,7 +8,7 @@
 #include "engine/base/file_names.h"
 #include "engine/base/text.h"
 #include "engine/io/space.h"
-#include "engine/shard/disk_space.h"
+#include "engine/shard/space/disk_space.h"
 #include "tests/rig/log_inside.h"
 #include "tests/unit/shard/three_replicas.h"
 

@@ -1,4 +1,4 @@
-// Reused files whose blocks a copy shares (engine/shard/reuse_ballast.c): a broker that crashes on a full disk starts on it (S8).
+// Reused files whose blocks a copy shares (engine/shard/space/reuse_ballast.c): a broker that crashes on a full disk starts on it (S8).
 #include "tests/rig/shard.h"
 
 #include "engine/base/file_names.h"

@@ -1,5 +1,5 @@
-// When a replica is an outlier (engine/shard/slowness.h). Replica 0 of three or five is judged.
-#include "engine/shard/slowness.h"
+// When a replica is an outlier (engine/shard/health/slowness.h). Replica 0 of three or five is judged.
+#include "engine/shard/health/slowness.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
-// Which partitions a tracked fetch visits (engine/shard/watch_track.c), and the bytes that a transaction's end releases (unstable.c).
-#include "engine/shard/unstable.h"
+// Which partitions a tracked fetch visits (engine/shard/fetch/watch_track.c), and the bytes that a transaction's end releases (unstable.c).
+#include "engine/shard/fetch/unstable.h"
 #include "engine/shard/watch.h"
 #include "tests/rig/shard.h"
 

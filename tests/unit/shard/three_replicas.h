@@ -4,7 +4,7 @@
 
 #include "tests/rig/shard.h"
 
-#include "engine/shard/slow_replicas.h"
+#include "engine/shard/health/slow_replicas.h"
 
 enum { MS = 1000000, LAG_MS = 1000, BROKER_EPOCH = 70 };
 

@@ -1,5 +1,5 @@
 // `sluice doctor` checks the list in docs/DEPLOY.md. Replication is judged here from the metadata, so also
-// for Kafka. Each broker judges the rest itself (net/checkup_report.c).
+// for Kafka. Each broker judges the rest itself (net/monitoring/checkup_report.c).
 #include "engine/base/must.h"
 #include "proto/checkup.h"
 #include "tools/cli/commands/health.h"

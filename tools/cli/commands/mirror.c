@@ -9,7 +9,7 @@
 #include "engine/base/text.h"
 #include "engine/base/time_units.h"
 #include "engine/client/properties.h"
-#include "engine/mirror/plan.h"
+#include "tools/mirror/plan.h"
 #include "proto/gen/keys.h"
 #include "tools/cli/conflicts.h"
 #include "tools/cli/when.h"

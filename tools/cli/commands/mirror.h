@@ -2,7 +2,7 @@
 #ifndef SLUICE_TOOLS_CLI_COMMANDS_MIRROR_H
 #define SLUICE_TOOLS_CLI_COMMANDS_MIRROR_H
 
-#include "engine/mirror/mirror.h"
+#include "tools/mirror/mirror.h"
 #include "tools/cli/cli.h"
 
 // Reads the command's first argument, and calls `body` with the mirror's configuration. Without `source`, the source's keystores and

@@ -1,8 +1,8 @@
-// This file prints the source's ACLs as `sluice acl` commands for the target. engine/mirror/acls.h says which, and in which order.
+// This file prints the source's ACLs as `sluice acl` commands for the target. tools/mirror/acls.h says which, and in which order.
 #include <ctype.h>
 
 #include "engine/base/text.h"
-#include "engine/mirror/acls.h"
+#include "tools/mirror/acls.h"
 #include "proto/gen/keys.h"
 #include "tools/access/vet.h"
 #include "tools/cli/commands/acl.h"

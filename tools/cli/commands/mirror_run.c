@@ -5,7 +5,7 @@
 
 #include "engine/base/log.h"
 #include "engine/base/time_units.h"
-#include "engine/httpd/server.h"
+#include "net/httpd/server.h"
 #include "tools/cli/commands/mirror.h"
 
 enum { TICKS_PER_SECOND = 5, LOG_SECONDS = 30, SMOOTHING_SECONDS = 10, CONNECTIONS = 16 };

@@ -2,7 +2,7 @@
 #include "tools/cli/commands/registry.h"
 
 #include "engine/base/log.h"
-#include "engine/registry/registry.h"
+#include "tools/registry/store/registry.h"
 #include "tools/cli/commands/preview.h"
 
 enum { GAP = 10000, GAP_MAX = 100000000 };

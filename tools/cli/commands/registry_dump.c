@@ -5,8 +5,8 @@
 
 #include "engine/base/json_write.h"
 #include "engine/base/must.h"
-#include "engine/registry/names.h"
-#include "engine/registry/settings.h"
+#include "tools/registry/store/names.h"
+#include "tools/registry/store/settings.h"
 #include "tools/cli/commands/schema.h"
 #include "tools/cli/lines.h"
 

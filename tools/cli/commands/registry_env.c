@@ -6,7 +6,7 @@
 
 #include "engine/base/must.h"
 #include "engine/http/client.h"
-#include "engine/httpd/head.h"
+#include "net/httpd/head.h"
 #include "tools/cli/commands/registry.h"
 
 #define PREFIX "SCHEMA_REGISTRY_"

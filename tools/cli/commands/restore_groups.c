@@ -8,7 +8,7 @@
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/log/format/groups_dir.h"
-#include "engine/mirror/offsets.h"
+#include "tools/mirror/offsets.h"
 #include "tools/cli/commands/group.h"
 #include "tools/cli/logfile.h"
 

@@ -7,9 +7,9 @@
 #include "engine/base/must.h"
 #include "engine/client/parts.h"
 #include "engine/config/mirror_setting.h"
-#include "engine/mirror/append.h"
-#include "engine/mirror/batches.h"
-#include "engine/mirror/records.h"
+#include "tools/mirror/append.h"
+#include "tools/mirror/batches.h"
+#include "tools/mirror/records.h"
 #include "proto/gen/keys.h"
 #include "tools/cli/progress.h"
 

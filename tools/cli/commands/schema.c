@@ -8,8 +8,8 @@
 #include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
-#include "engine/registry/names.h"
-#include "engine/registry/settings.h"
+#include "tools/registry/store/names.h"
+#include "tools/registry/store/settings.h"
 
 enum { INDENT = 2 };
 

@@ -8,7 +8,7 @@
 #include "engine/base/json_write.h"
 #include "engine/base/must.h"
 #include "engine/base/text.h"
-#include "engine/registry/names.h"
+#include "tools/registry/store/names.h"
 
 const struct cli_option schema_add_options[] = {
     REGISTRY_OPTION,

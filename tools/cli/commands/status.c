@@ -5,7 +5,7 @@
 
 #include "engine/base/time_units.h"
 #include "engine/config/config_env.h"
-#include "engine/shard/health.h"
+#include "engine/shard/health/health.h"
 #include "proto/gen/describe_cluster_request.h"
 #include "proto/gen/describe_cluster_response.h"
 #include "tools/cli/commands.h"

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "engine/base/must.h"
-#include "engine/shard/disk_space.h"
+#include "engine/shard/space/disk_space.h"
 #include "proto/gen/list_offsets_request.h"
 #include "proto/gen/list_offsets_response.h"
 #include "tools/access/lookup.h"

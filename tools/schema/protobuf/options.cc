@@ -100,7 +100,7 @@ void add_as_text(const gpb::Message &options, Repeated<Option> *to)
     }
 }
 
-// One blank between its tokens, but none before a colon or a comma. engine/registry/portable.h makes that readable for Java.
+// One blank between its tokens, but none before a colon or a comma. tools/registry/store/portable.h makes that readable for Java.
 std::string tidy_aggregate(const std::string &text)
 {
     IgnoredErrors errors;

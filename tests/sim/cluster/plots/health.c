@@ -1,7 +1,7 @@
 // Plots about brokers that are alive and not healthy; see stage.h and docs/internals/health.md.
 #include "tests/sim/cluster/plots/stage.h"
 
-#include "engine/shard/replica.h"
+#include "engine/shard/replication/replica.h"
 #include "proto/gen/delete_records_request.h"
 #include "proto/gen/delete_records_response.h"
 #include "proto/gen/find_coordinator_request.h"

@@ -2,7 +2,7 @@
 #include "tests/sim/cluster/plots/stage.h"
 
 #include "engine/repl/repl.h"
-#include "engine/shard/replica.h"
+#include "engine/shard/replication/replica.h"
 #include "proto/gen/create_topics_request.h"
 #include "proto/gen/create_topics_response.h"
 #include "proto/gen/delete_records_request.h"

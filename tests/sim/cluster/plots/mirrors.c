@@ -2,7 +2,7 @@
 #include "tests/sim/cluster/plots/stage.h"
 
 #include "engine/config/mirror_setting.h"
-#include "engine/mirror/acls.h"
+#include "tools/mirror/acls.h"
 #include "proto/gen/append_at_request.h"
 #include "proto/gen/append_at_response.h"
 #include "proto/gen/broker_registration_request.h"

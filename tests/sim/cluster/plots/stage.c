@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/file_names.h"
-#include "engine/shard/replica.h"
+#include "engine/shard/replication/replica.h"
 #include "tests/sim/stray.h"
 
 static const uint64_t MOMENT_NS = 10 * MS, PATIENCE_NS = 15 * SEC;

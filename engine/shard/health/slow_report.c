@@ -1,0 +1,40 @@
+// This file publishes a reactor's slow brokers (slow_brokers.h) in the broker's `struct health`.
+#include "engine/shard/shard_private.h"
+#include "engine/shard/health/slow_brokers.h"
+#include "engine/shard/health/slow_replicas.h"
+
+struct slow_survey {
+    struct slow_brokers found;
+    bool may_change;
+};
+
+static void survey_partition(void *arg, struct part *p)
+{
+    struct slow_survey *s = arg;
+    s->may_change |= leader_add_slow_brokers(p, &s->found);
+}
+
+bool slow_brokers_publish(struct shard *front)
+{
+    struct health *h = front->disk.health;
+    struct slow_survey s = {0};
+    if (!h)
+        return false;
+    replica_each(front, survey_partition, &s);
+    pthread_mutex_lock(&h->slow_lock);
+    h->slow[reactor_id(front->r)] = s.found;
+    pthread_mutex_unlock(&h->slow_lock);
+    return s.may_change;
+}
+
+void slow_brokers_read(struct health *h, struct slow_brokers *out)
+{
+    out->n = 0;
+    if (!h)
+        return;
+    pthread_mutex_lock(&h->slow_lock);
+    for (const struct slow_brokers *of = h->slow; of < h->slow + REACTOR_MAX; of++)
+        for (uint32_t i = 0; i < of->n; i++)
+            slow_brokers_add(out, &of->v[i]);
+    pthread_mutex_unlock(&h->slow_lock);
+}

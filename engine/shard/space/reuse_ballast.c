@@ -1,0 +1,132 @@
+// Where a copy can share the blocks of a reused file, overwriting them needs space that was not allocated (S8). The records for those
+// blocks are acknowledged all the same, and a start after a crash has to write them. So a shard that reuses files there keeps a ballast
+// as large as all that the start can replay: its journal and its cache ring. The start frees that file with whatever else in the
+// journal's directory does not belong to the last run (store_free_space). See disk_space.h.
+#include "engine/shard/space/disk_space.h"
+
+#include "engine/base/file_names.h"
+#include "engine/base/path_sizes.h"
+#include "engine/base/time_units.h"
+#include "engine/io/shortage.h"
+#include "engine/io/space.h"
+#include "engine/shard/shard_private.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+static const uint64_t GROW_RETRY_NS = 10 * SECOND;
+
+static void ballast_path(const struct shard *s, char out[SL_PATH_BYTES])
+{
+    int n = snprintf(out, SL_PATH_BYTES, "%s/" REUSE_BALLAST_PREFIX "%u", s->cfg.journal.dir, s->cfg.shard);
+    SL_ASSERT(n > 0 && n < SL_PATH_BYTES);
+}
+
+static uint64_t wanted_bytes(const struct shard *s)
+{
+    return SL_ALIGN_UP(journal_files_bytes(s->journal) + s->cfg.ring.bytes, (uint64_t)IO_BLOCK);
+}
+
+// XFS wants free space for all of a range, and keeps what it got of one that did not fit.
+static int extend(const struct shard *s, uint64_t from, uint64_t to)
+{
+    char path[SL_PATH_BYTES];
+    ballast_path(s, path);
+    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0600);
+    if (f < 0)
+        return f;
+    int rc = fio_fallocate(f, from, to - from);
+    if (io_is_no_space(rc))
+        (void)fio_ftruncate(f, from);
+    rc = rc ? rc : fio_fsync(f, false);
+    (void)fio_close(f);
+    return rc ? rc : fio_sync_dir(s->cfg.journal.dir);
+}
+
+// A ballast must not make the disk short of space. Other shards may be taking theirs: what they have finished by the time that this one
+// counts them shows in the measurement, which therefore comes second.
+static int extend_if_fits(const struct shard *s, uint64_t from, uint64_t to)
+{
+    struct disk *d = s->env.sched.disk;
+    uint64_t total = 0;
+    uint64_t usable = 0;
+    uint64_t coming = atomic_fetch_add(&d->ballast_coming, to - from) + (to - from);
+    bool fits = io_space(s->cfg.dir, &total, &usable) || usable >= disk_watch_keeping_mark(total) + coming;
+    int rc = fits ? extend(s, from, to) : -ENOSPC;
+    d->ballast_coming -= to - from;
+    return rc;
+}
+
+// Holds ballast_lock.
+static int grow(struct shard *s)
+{
+    uint64_t has = s->env.reuse.ballast;
+    uint64_t wanted = wanted_bytes(s);
+    if (has >= wanted || s->stopping || s->env.failed)
+        return 0;
+    int rc = extend_if_fits(s, has, wanted);
+    if (!rc)
+        s->env.reuse.ballast = wanted;
+    else if (rc == -EIO && !s->env.failed)
+        background_fail(s, "reserving space for reused segments", rc);
+    else if (rc != -EIO)
+        SL_LOG_EVERY(3600000, SL_WARN, "shard",
+                     "cannot reserve the disk space that sluice.segment.reuse.bytes needs on XFS with "
+                     "reflinks%s dir=%s bytes=%llu error=%s",
+                     has ? "" : ", so no file is reused", s->cfg.dir, (unsigned long long)wanted,
+                     strerror(-rc));
+    return rc;
+}
+
+static void make(struct log_env *env)
+{
+    struct shard *s = SL_CONTAINER_OF(env, struct shard, env);
+    fiber_lock(&s->reused.ballast_lock);
+    if (reactor_now(s->r) >= s->reused.grow_at && grow(s))
+        s->reused.grow_at = reactor_now(s->r) + GROW_RETRY_NS;
+    fiber_unlock(&s->reused.ballast_lock);
+}
+
+static void grow_fiber(void *arg)
+{
+    struct shard *s = arg;
+    make(&s->env);
+    s->reused.grows = false;
+    shard_fiber_ends(s);
+}
+
+// A file that cannot be removed is taken over by the next ballast, or removed with the journal.
+static void remove_fiber(void *arg)
+{
+    char path[SL_PATH_BYTES];
+    struct shard *s = arg;
+    ballast_path(s, path);
+    fiber_lock(&s->reused.ballast_lock);
+    if (!s->env.reuse.ballast && !s->env.failed)
+        (void)fio_unlink(path, false);
+    fiber_unlock(&s->reused.ballast_lock);
+    shard_fiber_ends(s);
+}
+
+void reuse_ballast_tick(struct shard *s, bool gives_way)
+{
+    struct reuse_env *e = &s->env.reuse;
+    if (!e->ballast || s->reused.grows)
+        return;
+    if (gives_way) {
+        e->ballast = 0;
+        // Its space would make the disk ample again, and each new shortage puts kept topics at risk.
+        s->reused.grow_at = reactor_now(s->r) + e->cfg.ns;
+        shard_spawn(s, remove_fiber, s);
+    } else if (e->ballast < wanted_bytes(s) && reactor_now(s->r) >= s->reused.grow_at) {
+        s->reused.grows = true;
+        shard_spawn(s, grow_fiber, s);
+    }
+}
+
+void reuse_ballast_init(struct shard *s)
+{
+    fiber_mutex_init(&s->reused.ballast_lock);
+    s->env.reuse.make_ballast = make;
+}

@@ -1,0 +1,73 @@
+// This file selects and narrows the source's ACLs. See acls.h.
+#include "tools/mirror/acls.h"
+
+#include "engine/base/canary.h"
+#include "engine/base/must.h"
+#include "engine/base/sort.h"
+
+static void add(struct mirror_acls *list, const struct acl *acl, struct arena *a)
+{
+    if (list->n == list->cap) {
+        const struct acl *old = list->v;
+        list->cap = list->cap * 2 + 16;
+        list->v = must_array(a, list->cap, sizeof(*old));
+        if (list->n)
+            memcpy(list->v, old, list->n * sizeof(*old));
+    }
+    list->v[list->n++] = *acl;
+}
+
+static bool covers(const struct acl *acl, const char *name)
+{
+    if (acl->pattern == ACL_PREFIXED)
+        return strlen(name) >= (size_t)acl->name.n && memcmp(name, acl->name.p, (size_t)acl->name.n) == 0;
+    return acl_text_cmp(acl->name, ACL_WILDCARD) == 0 || acl_text_cmp(acl->name, acl_text_of(name)) == 0;
+}
+
+static void select_one(const struct mirror_plan *plan, const struct acl *acl, struct mirror_acls *list,
+                       struct arena *a)
+{
+    bool of_topic = acl->resource == ACL_TOPIC;
+    for (uint32_t i = 0; i < (of_topic ? plan->topics_n : plan->groups_n); i++) {
+        const char *name = of_topic ? plan->topics[i].name : plan->groups[i];
+        struct acl narrowed = *acl;
+        // A namesake on the target is not the mirror's.
+        if (!covers(acl, name) || (of_topic && strcmp(plan->topics[i].action, "none") == 0))
+            continue;
+        if (acl->permission == ACL_DENY || SL_CANARY(MIRROR_GRANTS_WIDE)) {
+            add(list, acl, a);
+            return;
+        }
+        narrowed.pattern = ACL_LITERAL;
+        narrowed.name = acl_text_of(name);
+        add(list, &narrowed, a);
+    }
+}
+
+static int compare_acls(const void *x, const void *y)
+{
+    const struct acl *a = x, *b = y;
+    if (a->permission == b->permission)
+        return acl_cmp(a, b);
+    return a->permission == (SL_CANARY(MIRROR_GRANTS_FIRST) ? ACL_ALLOW : ACL_DENY) ? -1 : 1;
+}
+
+struct mirror_acls mirror_acls_select(const struct mirror_plan *plan, const struct acl *source, uint32_t n,
+                                      struct arena *a)
+{
+    struct mirror_acls list = {0};
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < n; i++) {
+        const struct acl *acl = &source[i];
+        if (acl_concrete(acl) && (acl->resource == ACL_TOPIC || acl->resource == ACL_GROUP))
+            select_one(plan, acl, &list, a);
+        else
+            list.others++;
+    }
+    sl_sort(list.v, list.n, sizeof(*list.v), compare_acls);
+    for (uint32_t i = 0; i < list.n; i++)
+        if (!kept || acl_cmp(&list.v[kept - 1], &list.v[i]) != 0)
+            list.v[kept++] = list.v[i];
+    list.n = kept;
+    return list;
+}
