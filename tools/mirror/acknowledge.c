@@ -1,4 +1,8 @@
-// This file records that an operator accepts the offsets that a copy has missed so far.
+// This file implements `sluice mirror acknowledge`. A copy has *missed* the offsets that the source deleted before they were copied. The
+// command copies each partition's record missed/ in the state topic to acknowledged/. The copier then shows the problem `missed` only if
+// the count rises further.
+//
+// It fails with -ENOENT if the target has no copy of that name. After a failed write the command can be repeated.
 #include "tools/mirror/session_private.h"
 
 static int acknowledge(struct state *state, const char *topic, struct arena *a, int64_t *offsets)

@@ -1,4 +1,8 @@
-// This file selects and narrows the source's ACLs. See acls.h.
+// This file chooses which of the source's ACLs `sluice mirror plan --acls` proposes for the target. It creates none, and cannot fail.
+//
+// An ACL is selected if it covers a topic or a group of the plan. A denial is kept as it is. A grant becomes one literal ACL for each
+// name that it covers, so that a prefix or wildcard opens nothing else on the target. ACLs of other resource types are only counted. The
+// result is sorted with denials first, and has no duplicates. acls.h has the interface.
 #include "tools/mirror/acls.h"
 
 #include "engine/base/canary.h"
@@ -31,7 +35,7 @@ static void select_one(const struct mirror_plan *plan, const struct acl *acl, st
     for (uint32_t i = 0; i < (of_topic ? plan->topics_n : plan->groups_n); i++) {
         const char *name = of_topic ? plan->topics[i].name : plan->groups[i];
         struct acl narrowed = *acl;
-        // A namesake on the target is not the mirror's.
+        // The action "none" marks a topic that is not copied, as when the target has an unrelated topic of that name. It gets no ACL.
         if (!covers(acl, name) || (of_topic && strcmp(plan->topics[i].action, "none") == 0))
             continue;
         if (acl->permission == ACL_DENY || SL_CANARY(MIRROR_GRANTS_WIDE)) {

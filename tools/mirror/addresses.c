@@ -1,4 +1,6 @@
-// This file notices a source and a target that are swapped or the same, before anything is written to either.
+// This file notices a mirror's wrong addresses before anything is written to either cluster. Each of these cases fails with -EXDEV, and a
+// message that says which address is which: the target is not Sluice (it lacks AppendAt); source and target are the same cluster; or they
+// seem swapped, because the source has this mirror's copy of a topic that is an ordinary topic on the target.
 #include "tools/mirror/session_private.h"
 #include "proto/gen/keys.h"
 
@@ -35,7 +37,8 @@ int mirror_check_addresses(struct session *s, const struct catalog *all)
 {
     if (is_one_cluster(all))
         return MIRROR_FAIL(s, -EXDEV, "source and target are the same cluster: " WHICH_IS_WHICH);
-    if (mirror_find_topic(&all->target, MIRROR_STATE_TOPIC)) // it may be the last in a chain of mirrors
+    // A target that has a state topic is not checked for a swap: it may be the last in a chain of mirrors.
+    if (mirror_find_topic(&all->target, MIRROR_STATE_TOPIC))
         return 0;
     for (const struct catalog_topic *t = all->topics; t < all->topics + all->topics_n; t++) {
         const config_entry *v = mirror_find_setting(&t->source_settings, MIRROR_TOPIC_KEY);

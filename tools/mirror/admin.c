@@ -1,4 +1,9 @@
-// This file sends the requests of admin_private.h.
+// This file sends the mirror's administrative requests to either cluster: Metadata, DescribeConfigs, and the requests that create, alter,
+// grow and delete a topic. It sorts metadata for binary search, and translates other vendors' settings into values that Kafka accepts.
+// admin_private.h has the interface.
+//
+// The client retries connection failures within its timeout. An error code in a response becomes an errno and a message through
+// mirror_refused, except that metadata and settings keep an error code for each topic.
 #include "tools/mirror/admin_private.h"
 
 #include "engine/base/kerr.h"
@@ -12,6 +17,7 @@
 #include "proto/gen/keys.h"
 #include "proto/gen/metadata_request.h"
 
+// RIGHTS_VERSION is the first version of Metadata that can return the authorized operations.
 enum { TIMEOUT_MS = 30000, RIGHTS_VERSION = 8 };
 
 static const struct client_to CONTROLLER = {.route = CLIENT_CONTROLLER};
@@ -67,6 +73,7 @@ int mirror_metadata(struct client *c, struct client_to to, const struct mirror_n
     for (int32_t i = 0; i < out->topics_n; i++) {
         mirror_topic_metadata *t = &out->topics[i];
         sl_sort(t->partitions, (size_t)t->partitions_n, sizeof(*t->partitions), compare_partitions);
+        // Callers index the partitions by number, so a topic with a missing partition gets a retriable error.
         for (int32_t k = 0; k < t->partitions_n && !t->error_code; k++)
             if (t->partitions[k].partition_index != k)
                 t->error_code = KERR_LEADER_NOT_AVAILABLE;
@@ -83,7 +90,7 @@ const mirror_topic_metadata *mirror_find_topic(const struct kp_metadata_response
 }
 
 // ---- settings --------------------------------------------------------------------------------------------------------
-// Not the largest long, because brokers add the time of day to it.
+// Stands for "never". It is not the largest long, because brokers add the current time to it.
 #define CENTURY_MS "3153600000000"
 
 // Values that other brokers describe and that Kafka refuses, with those that mean the same in Kafka.
@@ -104,6 +111,7 @@ static const struct spelling {
     {"message.timestamp.after.max.ms", "-*", "9223372036854775807"},
 };
 
+// Applies SPELLINGS to one setting, and caps the sizes that Kafka stores as an int.
 static void translate(config_entry *v, struct arena *a)
 {
     bool is_int = kp_str_eq(v->name, KP_STR_LIT("segment.bytes")) ||

@@ -1,4 +1,6 @@
-// See append.h.
+// This file sends a single AppendAt, Sluice's conditional append, to a partition's leader, and returns that partition's response. The
+// leader waits up to 15 s for the in-sync replicas. The request is not retried: after a failure the append may or may not be in the log,
+// and the caller decides what to do. append.h has the interface.
 #include "tools/mirror/append.h"
 
 #include "engine/base/kerr.h"

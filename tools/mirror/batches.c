@@ -1,4 +1,10 @@
-// This file selects and rewrites the source's batches. See batches.h.
+// This file iterates over the batches of a fetch response, and rewrites those that the mirror copies. batches.h has the interface.
+//
+// Normally a batch is copied without being decompressed: only the producer fields in its header are cleared. Markers and batches of
+// aborted transactions are flagged as hidden. Messages in the old formats are converted to format 2. A batch that begins before the first
+// wanted offset is decompressed, trimmed and compressed again.
+//
+// A partial batch at the end of the response ends the iteration. A malformed header, impossible offsets or a wrong CRC give -EBADMSG.
 #include "tools/mirror/batches.h"
 
 #include "engine/base/canary.h"
@@ -19,7 +25,8 @@ void mirror_scratch_free(struct mirror_scratch *s)
     *s = (struct mirror_scratch){0};
 }
 
-// A producer's aborted transaction lasts from its first offset to that producer's next marker, which removes it from the list.
+// Whether a transactional batch was aborted. An aborted transaction lasts from its first offset to its producer's next marker, so that
+// marker removes the transaction from the response's list.
 static bool is_aborted(struct kp_fetch_response_partition_data *p, const struct batch_info *b)
 {
     for (int32_t i = 0; i < p->aborted_transactions_n; i++) {
@@ -130,7 +137,7 @@ uint64_t mirror_record_hash(const struct batch_info *b, const struct record *r)
     return h;
 }
 
-// Writes the record that ends at `end` with a lower offset delta, so it takes no more bytes than before. Returns their number.
+// Copies the record that ends at `end` to `out` with a lower offset delta, so it takes no more bytes than before. Returns the new size.
 static size_t put_record(uint8_t *out, const struct record *r, const uint8_t *end, int32_t offset_delta)
 {
     const uint8_t *p = end - r->size;

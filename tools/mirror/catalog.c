@@ -1,4 +1,9 @@
-// This file lists a mirror's topics in both clusters, and decides which settings follow the source.
+// This file builds the catalog: the topics that a mirror's lists select, with their metadata and settings in both clusters. It also
+// decides which settings a copy takes from its source (FOLLOWED), and checks a copy's *pin*: the ids of the source's cluster and topic,
+// which were saved before the first record was copied.
+//
+// A failed request fails the whole catalog, as do a target that is not Sluice and swapped addresses. An error about one topic stays in
+// that topic's entry. If the source denies access to a topic's settings, the copy gets settings that delete and compact nothing.
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
@@ -12,6 +17,7 @@ bool mirror_selects_topic(const struct mirror_config *cfg, const char *name)
            mirror_list_has(cfg->topics, name) && !mirror_list_has(cfg->topics_exclude, name);
 }
 
+// Adds the selected topics of one cluster's metadata `m`. A topic that both clusters have is added only for the source.
 static void add_selected(struct session *s, const struct kp_metadata_response *m, struct arena *a,
                          struct catalog *out)
 {
@@ -29,6 +35,7 @@ static void add_selected(struct session *s, const struct kp_metadata_response *m
     }
 }
 
+// Reads the settings of the catalog's topics from the source, or from the target.
 static int describe(struct session *s, bool source, struct arena *a, struct catalog *c)
 {
     struct mirror_names names = {.v = must_array(a, c->topics_n, sizeof(*names.v))};
@@ -72,11 +79,11 @@ int mirror_catalog_read(struct session *s, bool with_source, struct arena *a, st
 }
 
 // ---- settings --------------------------------------------------------------------------------------------------------
-// Replication, throttles, tiering and vendors' keys are each cluster's own matter.
+// The settings that a copy takes from its source. Replication, throttles, tiering and vendors' keys are each cluster's own matter.
 static const struct followed {
     const char *key;
-    bool inherited;         // it also follows where the source's topic has it from its brokers
-    const char *unreadable; // the value with which nothing is deleted or compacted
+    bool inherited;         // also copied if the source's topic only inherits it from its brokers
+    const char *unreadable; // used if the source hides the key, so that nothing is deleted; NULL: none
 } FOLLOWED[] = {
     {"cleanup.policy", true, "delete"},
     {"retention.ms", true, "-1"},
@@ -101,7 +108,8 @@ bool mirror_settings_denied(const struct catalog_topic *t)
            error == KERR_POLICY_VIOLATION || error == KERR_UNSUPPORTED_VERSION;
 }
 
-// A service that hides a key gets the same treatment as one that hides all of them.
+// Returns the value that the copy should have, or NULL to leave the setting alone. A source that hides one key is treated like one that
+// denies all keys. After a transient error nothing is changed.
 static const char *wanted(const struct catalog_topic *t, const struct followed *f, struct arena *a)
 {
     const config_entry *v = mirror_find_setting(&t->source_settings, f->key);

@@ -1,4 +1,12 @@
-// This file gathers what both clusters have of each topic and partition. See compare_private.h.
+// This file gathers what both clusters have of each topic and partition, for `plan`, `status`, `move` and `promote`. compare_private.h
+// has the interface. A comparison:
+// 1. reads both clusters' topics and the state topic, and classifies each topic (enum compared_state);
+// 2. fills in each partition from the copier's last report or, if it is promoted, from its *cut*, the saved end of the copied records;
+// 3. replaces those offsets by current ones: the target's, and the source's if the comparison is `live`;
+// 4. lets findings.c turn the result into findings.
+//
+// A failed request fails the comparison. An error for a single partition only becomes a finding, unless it hides the offsets of a copy on
+// the target.
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
@@ -32,6 +40,7 @@ static enum compared_state state_of(struct comparison *c, struct compared_topic 
     return t->both->mirrored ? TOPIC_COPYING : TOPIC_TAKEN;
 }
 
+// Takes from the state topic whether the source's topic was replaced, and the copier's last report on this copy.
 static void recall_topic(struct comparison *c, struct compared_topic *t)
 {
     const struct state_entry *e =
@@ -47,7 +56,8 @@ static void recall_topic(struct comparison *c, struct compared_topic *t)
     mirror_topic_sum(&t->report);
 }
 
-// Without the source, only the copier's report tells a topic whose name is taken from one that only the target has.
+// Whether a topic has nothing to do with the mirror, because only the target has it. If the source is not asked, only the copier's report
+// tells such a topic from one whose name is taken.
 static bool is_targets_own(const struct comparison *c, const struct compared_topic *t)
 {
     struct mirror_progress p;
@@ -101,6 +111,7 @@ static struct compared_part recall_part(struct compared_topic *t, int32_t index)
     return p;
 }
 
+// Builds the lists of topics and partitions from the catalog and the state topic, without any request.
 static void recall(struct comparison *c)
 {
     const char *report = mirror_state_get(&c->s->state, arena_text(c->a, "mirror/%s", c->s->cfg.name));
@@ -119,17 +130,20 @@ static void recall(struct comparison *c)
 }
 
 // ---- offsets ---------------------------------------------------------------------------------------------------------
+// Whether this kind of offset is read for the partition.
 static bool has_offset(const struct compared_part *p, enum compared_offset_kind kind)
 {
     const struct compared_topic *t = p->topic;
     if (kind >= TARGET_START)
         return t->id && p->index < t->both->target->partitions_n;
-    if (kind == SOURCE_STABLE && t->promotion.cut.promoted) // nothing waits for its transactions
+    // Nothing waits for the transactions of a promoted topic.
+    if (kind == SOURCE_STABLE && t->promotion.cut.promoted)
         return false;
     return t->both->source && p->index < t->both->source->partitions_n;
 }
 
-// Without the ends of a copy not even a forced promotion can continue. Other failures are findings.
+// Stores one result of ListOffsets. An error becomes a finding. For a copy on the target it is also returned, because without those
+// offsets not even a forced promotion can continue.
 static int take_offset(struct comparison *c, struct compared_part *p, enum compared_offset_kind kind,
                        const struct client_part *got)
 {
@@ -176,8 +190,9 @@ int mirror_compare_advance(struct comparison *c, struct compared_part *p, int64_
     return mirror_records_end(c->s, &range, &p->copied_end);
 }
 
-// An interrupted promotion may have left a gap, or a part of one, and a copier may have appended before it. The promotion has saved
-// the ends first, so of the offsets after those only records count as copied. With the source, a gap shows as a copy that is too long.
+// Sets each `copied_end`, normally to the target's log end. But an interrupted forced promotion may have left a gap of unused offsets, or
+// a part of one, and a copier may have appended before that gap. The promotion has saved the ends first, so of the offsets after those
+// ends only records count as copied. A live comparison does not search: there the gap shows as a copy that is too long.
 static int find_copied_ends(struct comparison *c, struct compared_topic *t)
 {
     struct mirror_cut cut;

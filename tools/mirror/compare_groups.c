@@ -1,4 +1,11 @@
-// This file gathers each group's offsets on both sides, and decides which side has changed them. See compare_private.h.
+// This file gathers each consumer group's offsets at the source and on the target, and decides for each partition which side has changed
+// them (enum mirror_position_state). compare_private.h has the interface.
+//
+// The groups are those that the source lists, and those that the state topic mentions. The source's offsets are fetched if the comparison
+// is live, and otherwise taken from the records offsets/ that the copier has saved. The records placed/ have what a move or a promotion
+// has committed on the target. A side that differs from that value has changed since; if both do, there is a conflict.
+//
+// If the source's groups cannot be listed, the comparison fails. A group whose offsets cannot be read only gets a finding.
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
@@ -8,20 +15,21 @@
 // A key of the state topic that names a group: "KIND/ID/GROUP".
 struct mention {
     const char *group;
-    const struct compared_topic *topic; // NULL: it is not compared
+    const struct compared_topic *topic; // NULL: the topic is not compared
 };
 
+// The target's id of a topic, as the keys of the state topic spell it.
 struct topic_id {
     char text[SL_UUID_TEXT_LEN + 1];
-    const struct compared_topic *topic; // as above
+    const struct compared_topic *topic; // NULL: the topic is not compared
 };
 
 struct gathering {
     struct comparison *c;
-    struct mention *mentions; // by group
+    struct mention *mentions; // sorted by group
     uint32_t mentions_n;
-    struct mirror_group_offsets *theirs, *ours; // by group; NULL: that cluster is not asked
-    bool *involved;                             // by topic, for the current group
+    struct mirror_group_offsets *theirs, *ours; // at the source and on the target, by group; NULL: not asked
+    bool *involved;                             // by topic: the current group has offsets in it
 };
 
 // ---- which groups ----------------------------------------------------------------------------------------------------
@@ -30,6 +38,7 @@ static int compare_ids(const void *x, const void *y)
     return strncmp(x, y, SL_UUID_TEXT_LEN);
 }
 
+// Collects the groups that the state topic has records about, in the mirror's current topics.
 static void find_mentions(struct gathering *g)
 {
     static const char *const KINDS[] = {"offsets/", "placed/", "moved/"};
@@ -63,7 +72,8 @@ static int list_groups(struct gathering *g, struct mirror_groups *out)
 {
     struct comparison *c = g->c;
     struct mirror_config cfg = c->s->cfg;
-    // A name in the list is asked for directly, also where the source does not list it. One with a comma cannot stand there.
+    // A single group is put into the list by name, so that it is asked for even if the source does not list it. A name that contains a
+    // comma cannot stand in a list.
     if (c->only_group && mirror_list_has(c->only_group, c->only_group))
         cfg.groups = c->only_group;
     int rc = c->live ? mirror_of_source(c->s, mirror_groups_of(c->s->source, &cfg, true, out, c->a)) : 0;
@@ -84,8 +94,8 @@ static struct mirror_group_offsets *fetch(struct comparison *c, const struct mir
     for (uint32_t i = 0; i < groups->n; i++)
         v[i] = (struct mirror_group_offsets){.name = groups->v[i].name,
                                              .coordinator = source ? groups->v[i].coordinator : -1};
-    (void)mirror_offsets_fetch(source ? c->s->source : c->s->target, v, groups->n, flags,
-                               c->a); // each has its own result
+    // Each group has its own result.
+    (void)mirror_offsets_fetch(source ? c->s->source : c->s->target, v, groups->n, flags, c->a);
     return v;
 }
 
@@ -110,7 +120,8 @@ static int64_t offset_at(const struct mirror_topic_offsets *of, int32_t partitio
     return o ? o->offset : -1;
 }
 
-// `own`: the group has committed in this topic on the target. Saved offsets may be older than those that a move has read.
+// Classifies one offset. `own`: the group has itself committed in this topic on the target. Without a live source, an offset below
+// `placed` is no change, because the saved offsets may be older than those that a move has read.
 static enum mirror_position_state state_of(const struct comparison *c, const struct compared_offset *o,
                                            bool target_known, bool own)
 {
@@ -127,6 +138,7 @@ static enum mirror_position_state state_of(const struct comparison *c, const str
     return own ? MIRROR_POSITION_CONFLICT : MIRROR_POSITION_OUTDATED;
 }
 
+// Adds the offsets that the group with index `at` has in one topic.
 static void compare_in(struct gathering *g, uint32_t at, const struct compared_topic *t)
 {
     struct comparison *c = g->c;
@@ -139,7 +151,7 @@ static void compare_in(struct gathering *g, uint32_t at, const struct compared_t
     bool moved = t->id && mirror_state_get(&c->s->state, mirror_key(c->a, "moved", t->id, group->name)),
          own = false;
     uint32_t first = group->offsets_n;
-    // Offsets vanish with their topic, and those of a successor mean other records.
+    // Offsets vanish with their topic, and those of a later topic with that name mean other records. The saved offsets are used then.
     if (mirror_selects_group(&c->s->cfg, group->name))
         theirs = g->theirs && t->both->source && !t->replaced ? fetched_in(&g->theirs[at], t) : saved;
     if (theirs.error)
@@ -168,7 +180,7 @@ static void compare_in(struct gathering *g, uint32_t at, const struct compared_t
 }
 
 // ---- one group -------------------------------------------------------------------------------------------------------
-// Returns the partitions that this adds.
+// Marks a topic as one in which the current group has offsets. Returns how many partitions that adds.
 static size_t involve(struct gathering *g, const struct compared_topic *t)
 {
     if (!t || t->state == TOPIC_DELETED || g->involved[t - g->c->topics])
@@ -177,6 +189,7 @@ static size_t involve(struct gathering *g, const struct compared_topic *t)
     return (size_t)t->parts_n;
 }
 
+// Adds a finding if the group's offsets could not be read.
 static void find_failure(struct comparison *c, const char *cluster, const struct mirror_group_offsets *g)
 {
     if (g->rc)

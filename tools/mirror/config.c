@@ -1,4 +1,8 @@
-// This file reads a mirror's properties, and matches names against its lists.
+// This file reads a mirror's properties file into a struct mirror_config, and matches names against its lists: comma-separated patterns
+// in which `*` stands for any text. The file also has the source's client settings, of which a few are applied here.
+//
+// A missing required key, a number out of range, a pattern that looks like a regular expression, and a likely misspelling of one of the
+// mirror's keys are refused with -EINVAL and a message. Other unknown keys are ignored.
 #include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
@@ -11,7 +15,8 @@
 enum { NAME_BYTES = 64, RETENTION_DELAY_MS = 86400000 };
 
 // ---- lists -----------------------------------------------------------------------------------------------------------
-// Returns to the last `*` after a mismatch, so the time is at most the product of the lengths.
+// Matches `name` against the pattern from `p` to `end`. A mismatch backtracks only to the last `*`, so the time is at most the product of
+// the lengths.
 static bool matches(const char *p, const char *end, const char *name)
 {
     const char *star = NULL, *resume = NULL;
@@ -113,6 +118,7 @@ static int check_spelling(const char *key, char *err, size_t cap)
     return near ? sl_fail(err, cap, -EINVAL, "%s: unknown key; did you mean %s?", key, near) : 0;
 }
 
+// Reads a number from 1 to `most`. Sets *out to 0 if the key is not set.
 static int read_number(const struct link_security *s, const char *key, long most, uint32_t *out, char *err,
                        size_t cap)
 {
@@ -175,7 +181,7 @@ static int read_lists(const struct link_security *s, struct mirror_config *cfg, 
     return rc;
 }
 
-// 0: it is not set, or is no positive int.
+// Returns a client property's value, or 0 if it is not set or is not a positive int.
 static uint32_t client_number(const struct link_security *s, const char *key)
 {
     char unused[1];
@@ -183,7 +189,7 @@ static uint32_t client_number(const struct link_security *s, const char *key)
     return read_number(s, key, INT32_MAX, &n, unused, sizeof(unused)) ? 0 : n;
 }
 
-// Returns whether it is applied.
+// Applies `key` if it is a consumer property that the mirror supports and has a usable value. Returns whether it was applied.
 static bool read_client_property(const struct link_security *s, const char *key, struct mirror_config *cfg)
 {
     const char *text = link_security_get(s, key);

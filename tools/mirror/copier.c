@@ -1,4 +1,9 @@
-// This file starts and stops the copier, and has the fiber that saves the groups' offsets.
+// This file starts and stops the copier, which continuously copies a mirror's topics from the source to the target. copier_private.h
+// lists its fibers. Here are also the loop that all periodic fibers run, and the fiber that saves the groups' offsets in the state topic.
+//
+// A periodic fiber sleeps on its alarm, runs one round, and sets the alarm again; other fibers can bring the alarm forward. A failed
+// round is retried with exponential backoff for as long as the copier runs. From the second failure in a row it is logged, and shown in
+// the status. Stopping aborts all requests, waits for the fibers and saves nothing: the next copier continues at the target's log ends.
 #include "engine/base/log.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
@@ -65,6 +70,7 @@ void mirror_repeat(struct mirror *m, struct alarm *alarm, uint32_t ms,
 }
 
 // ---- groups ----------------------------------------------------------------------------------------------------------
+// One round of the groups fiber. If some brokers do not list their groups, the other groups are still saved, but the round fails.
 static int save_groups(struct mirror *m, struct arena *a)
 {
     struct mirror_saved_topic *topics = must_array(a, HASH_COUNT(m->topics), sizeof(*topics));
@@ -81,7 +87,8 @@ static int save_groups(struct mirror *m, struct arena *a)
                  ? mirror_of_source(&m->s, mirror_groups_of(m->s.source, &m->s.cfg, false, &groups, a))
                  : 0;
     const char *incomplete = rc ? arena_text(a, "%s", m->s.error) : NULL;
-    // A group that is no longer listed is deleted, or its coordinator is down. Only that coordinator knows which.
+    // A saved group that is no longer listed was deleted, or its coordinator is down. Only that coordinator knows which, so it is asked
+    // too.
     if (!rc)
         mirror_groups_saved(&m->s, &what, &groups, a);
     rc = mirror_groups_save(&m->s, &what, &groups, a);
@@ -172,7 +179,7 @@ void mirror_stop(struct mirror *m)
     for (size_t i = 0; i < SL_ARRAY_LEN(m->fetchers); i++)
         client_destroy(m->fetchers[i]);
     for (int side = 0; side < SIDES; side++)
-        client_destroy(m->cluster[side].data); // which ends the last appends
+        client_destroy(m->cluster[side].data); // this also ends the appends that are under way
     mirror_session_close(&m->s, 0, NULL, 0);
     mirror_topics_free(m);
     mirror_lanes_free(m);

@@ -1,6 +1,9 @@
-// This file finds where the copied records end, if the source was written to while its topic was promoted.
+// This file finds a promoted partition's *cut*, the offset at which its copied records end, if the source was written to during the
+// promotion.
 //
-// A copier appends until the leader hears of the promotion, and producers from then on. Only the source's records tell the two apart.
+// The copier appends until the leader hears of the promotion, and producers append from then on. Only the source's records tell the two
+// apart. So both logs are read from the provisional cut on, a window of offsets at a time, and the cut advances while the records' hashes
+// are equal. If a read fails, the error is returned, and the promotion does not save its cut as final.
 #include "engine/base/must.h"
 #include "engine/client/reader.h"
 #include "tools/mirror/batches.h"
@@ -8,10 +11,11 @@
 
 enum { WINDOW = 8192 }; // offsets that are compared at once
 
+// One cluster's records in a range of offsets.
 struct window {
-    int64_t from;
-    struct batch_info batch;
-    uint64_t hashes[WINDOW]; // 0: there is no record
+    int64_t from;            // the first offset
+    struct batch_info batch; // the header of the batch that is being read
+    uint64_t hashes[WINDOW]; // by offset, from `from` on; 0: there is no record
 };
 
 static bool take_batch(void *arg, const struct reader_part *p, const uint8_t *batch,
@@ -47,7 +51,8 @@ static int read_window(struct client *client, const struct compared_part *p, int
     return reader_run(&r);
 }
 
-// A record that only one side has may have been compacted away on the other, so it counts once a later one is equal.
+// Returns for how many of the first `n` offsets the windows agree. A record that only one side has may have been compacted away on the
+// other, so it counts as equal once a later record is equal.
 static int64_t equal_prefix(const struct window *theirs, const struct window *ours, int64_t n)
 {
     int64_t equal = 0;

@@ -1,4 +1,17 @@
-// This file has what a promotion shares with the move of a group: the attempts, and what they make of the findings.
+// This file is the retry loop of a *cut-over*, which moves clients from a mirror's source to its target. There are two kinds: `sluice
+// mirror promote` opens the copied topics to producers (promote.c), and `sluice mirror move` commits one consumer group's offsets on the
+// target (move.c). Each passes its steps to mirror_cutover_run as the function `attempt`. The loop:
+// 1. compares the clusters afresh (compare.c). That yields *findings*: messages such as "this partition lacks 5 offsets", each with a
+//    kind that gives its severity (findings.h);
+// 2. calls `attempt`, which checks the findings with mirror_cutover_require, makes sure with mirror_cutover_confirmed that the copier
+//    (`sluice mirror run`) is still checking the topics, and then changes the target;
+// 3. after a transient error, such as -EBUSY for a copy that is behind, prints what it waits for, sleeps 200 ms and begins again.
+//
+// The command ends with success, with a permanent error, or with the last transient error when the time to wait is over. Nothing is
+// rolled back: every step can be repeated, so the operator runs the command again. Each warning is printed only once.
+//
+// With `force`, for a source that is lost, the comparison uses the copier's last reports instead of asking the source. No finding then
+// stops the command; all are printed as warnings, with the age of those reports.
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
@@ -7,11 +20,13 @@
 enum { PAUSE_MS = 200 };
 
 // ---- messages --------------------------------------------------------------------------------------------------------
+// An entry in the set of messages that were printed. Its hash key is the message's text.
 struct said {
     UT_hash_handle hh;
 };
 
-static bool is_news(struct cutover *c, const char *text)
+// Adds `text` to that set. Returns false if it was there already.
+static bool is_first_mention(struct cutover *c, const char *text)
 {
     struct said *e;
     HASH_FIND(hh, c->said, text, strlen(text), e);
@@ -25,18 +40,19 @@ static bool is_news(struct cutover *c, const char *text)
 
 void mirror_cutover_done(struct cutover *c, const char *kind, const char *name, const char *what)
 {
-    if (c->how->done && is_news(c, arena_text(&c->arena, "%s %s %s", what, kind, name)))
+    if (c->how->done && is_first_mention(c, arena_text(&c->arena, "%s %s %s", what, kind, name)))
         c->how->done(c->how->arg, kind, name, what);
 }
 
 void mirror_cutover_warn(struct cutover *c, const char *text)
 {
-    if (c->how->note && is_news(c, text))
+    if (c->how->note && is_first_mention(c, text))
         c->how->note(c->how->arg, true, text);
 }
 
 // ---- findings --------------------------------------------------------------------------------------------------------
-// `topic` is a compared topic's own name, or NULL.
+// Whether a finding about `topic` (NULL: about no topic) matters to this command. All findings matter to a promotion. A move ignores the
+// topics in which its group has no offset left to move. Names are compared as pointers, so `topic` must be a compared topic's own `name`.
 static bool concerns(const struct cutover *c, const char *topic)
 {
     const struct compared_group *g = c->now.groups;
@@ -56,10 +72,13 @@ int mirror_cutover_require(struct cutover *c, enum mirror_finding_kind kind)
             worst = f;
     if (!worst)
         return 0;
+    // A blocked cut-over needs the operator (-EINVAL), and so do late writes to the source (-ESTALE). The other kinds are waited for.
     int rc = worst->kind == MIRROR_FOUND_BLOCKED ? -EINVAL : -EBUSY;
     return MIRROR_FAIL(&c->s, worst->kind == MIRROR_FOUND_LATE ? -ESTALE : rc, "%s", worst->text);
 }
 
+// Whether the copier's last report on a topic is from before this command began. Only a newer report shows that a copier is running, and
+// still finds the copy equal to the source.
 static bool is_unconfirmed(const struct cutover *c, const struct compared_topic *t)
 {
     return !c->how->force && t->state == TOPIC_COPYING && t->report_at < c->began_at;
@@ -73,13 +92,15 @@ int mirror_cutover_confirmed(struct cutover *c)
     return 0;
 }
 
+// Formats how long ago the wall-clock time `ms` was; 0 means never.
 static const char *age_of(struct cutover *c, int64_t ms)
 {
     int64_t age_ms = SL_MAX(reactor_wall_ms(c->s.r) - ms, INT64_C(0));
     return ms ? arena_text(&c->arena, "%.1f s ago", (double)age_ms / 1000) : "at an unknown time";
 }
 
-static void tell_unverified(struct cutover *c)
+// Warns that a forced command has not checked the source, and says when the copier last saw its records and its groups' offsets.
+static void warn_unverified(struct cutover *c)
 {
     const struct mirror_status *copier = &c->now.copier;
     bool copying = false, promoted = false;
@@ -109,8 +130,9 @@ void mirror_cutover_tell(struct cutover *c)
 {
     if (c->how->force && SL_CANARY(MIRROR_FORCES_SILENTLY))
         return;
-    if (c->how->force && is_news(c, "unverified")) // the ages differ in each attempt
-        tell_unverified(c);
+    // These warnings contain ages, which differ in each attempt. So a fixed key keeps them from being repeated.
+    if (c->how->force && is_first_mention(c, "unverified"))
+        warn_unverified(c);
     for (const struct mirror_finding *f = c->now.findings; f; f = f->next)
         if ((c->how->force || f->kind <= MIRROR_FOUND_LATE) && concerns(c, f->topic))
             mirror_cutover_warn(c, f->text);
@@ -137,6 +159,7 @@ int mirror_cutover_compare(struct cutover *c)
         if (t->state == TOPIC_UNREADABLE)
             return mirror_compare_refusal(&c->now, t);
         c->unconfirmed |= is_unconfirmed(c, t);
+        // With `force`, an unrelated topic of the same name is no match.
         any |= t->state != TOPIC_TAKEN || !c->how->force;
     }
     return any ? 0
@@ -144,6 +167,8 @@ int mirror_cutover_compare(struct cutover *c)
                              c->how->topics ? c->how->topics : c->s.cfg.topics);
 }
 
+// Extends an attempt's error with what the operator must do: start the copier, or repeat a promotion that is partly done. `last`: no
+// further attempt follows.
 static void add_advice(struct cutover *c, int rc, bool last)
 {
     const char *error = arena_text(&c->arena, "%s", c->s.error);
@@ -157,13 +182,13 @@ static void add_advice(struct cutover *c, int rc, bool last)
 int mirror_cutover_run(struct cutover *c, struct reactor *r, const struct mirror_config *cfg,
                        int (*attempt)(struct cutover *c), uint64_t ms, char *err, size_t cap)
 {
-    char noted[MIRROR_ERROR_MAX] = "";
+    char noted[MIRROR_ERROR_MAX] = ""; // the previous attempt's error, to print only changes
     int rc = mirror_session_open(&c->s, r, cfg);
     uint64_t deadline = reactor_now(r) + ms * MS;
     c->began_at = -1;
     arena_init(&c->lasting, 0);
     for (bool again = !rc; again;) {
-        // An attempt that began in time is followed by another, in which `force` no longer waits for groups.
+        // With `force`, a last attempt begins after the deadline. That attempt leaves failing groups behind instead of waiting for them.
         c->overdue = reactor_now(r) >= deadline;
         arena_init(&c->arena, 0);
         rc = mirror_cutover_compare(c);

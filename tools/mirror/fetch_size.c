@@ -1,13 +1,15 @@
-// This file adapts the size of fetches to the link. See fetch_size_private.h.
+// This file adapts the size of the copier's fetches to the network. After each response it takes the measured rate, and chooses the size
+// that would take 16 round trips to transfer, but at least MIRROR_FETCH_NEARBY, so that the connection is rarely idle. On a slow link it
+// lowers the size until a response takes about 2 s plus 8 round trips. fetch_size_private.h has the interface.
 #include "tools/mirror/fetch_size_private.h"
 
 #include "engine/base/err.h"
 
 enum {
     LEAST_BYTES = 16 << 10,
-    NEARBY_NS = 4000000,  // so much of a round trip may be the broker's own time
-    ROUND_TRIPS = 16,     // that a fetch should last
-    SLOW_NS = 2000000000, // it should not last longer than this and half of those round trips
+    NEARBY_NS = 4000000,  // this much of a round trip may be the broker's own time
+    ROUND_TRIPS = 16,     // how many round trips a fetch should last
+    SLOW_NS = 2000000000, // a fetch should not last longer than this plus half of those
 };
 
 void mirror_fetch_size_learn(struct fetch_size *s, uint64_t asked, uint64_t got, uint64_t ns)
@@ -20,7 +22,7 @@ void mirror_fetch_size_learn(struct fetch_size *s, uint64_t asked, uint64_t got,
     double longest_ns = SLOW_NS + wanted_ns / 2;
     double wanted = SL_MAX(rate * wanted_ns, (double)MIRROR_FETCH_NEARBY);
     uint64_t bytes = (uint64_t)SL_MIN(wanted, rate * longest_ns);
-    // A short response that came in time says only that the source had no more.
+    // A small response that came in time shows only that the source had no more records, so it does not lower the size.
     if (bytes > s->bytes || got > asked / 2 || (double)ns > longest_ns)
         s->bytes = SL_MAX(bytes, (uint64_t)LEAST_BYTES);
 }

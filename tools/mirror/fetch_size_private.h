@@ -12,11 +12,11 @@ enum {
 };
 
 struct fetch_size {
-    uint64_t round_trip_ns; // the quickest response on this connection
-    uint64_t bytes;         // of the next fetch, before the caller's limits
+    uint64_t round_trip_ns; // the shortest response time on this connection
+    uint64_t bytes;         // size of the next fetch, before the caller's limits
 };
 
-// A fetch for `asked` bytes has returned `got` after `ns`.
+// Updates the size after a fetch for `asked` bytes has returned `got` bytes in `ns`.
 void mirror_fetch_size_learn(struct fetch_size *s, uint64_t asked, uint64_t got, uint64_t ns);
 
 #endif

@@ -1,4 +1,10 @@
-// This file says what a comparison means: what is missing, and what cannot be seen. See compare_private.h.
+// This file turns a comparison of source and target into *findings*: messages for the operator about what the target lacks, and about
+// what cannot be verified. Each has a kind (findings.h), by which `plan`, `status`, `move` and `promote` decide whether to wait, warn or
+// fail.
+//
+// Each judge_ function checks one aspect, and adds a finding if something is amiss. For topics these are the copier's state, lag, open
+// transactions, late writes and patterns without a match. For groups they are conflicting or outdated offsets, oversized metadata, and
+// groups that may be missing. The few requests that are sent here only add detail, so their failures are ignored.
 #include <inttypes.h>
 
 #include "engine/auth/acl.h"
@@ -31,7 +37,7 @@ enum mirror_finding_kind mirror_kind_of_error(int rc)
 }
 
 // ---- partitions ------------------------------------------------------------------------------------------------------
-// *named: a transaction was looked up. That costs round trips, so only the first one is.
+// Reports an open transaction at the source. Looking up its owner costs round trips, so only the first one is named; *named records that.
 static void judge_transaction(struct comparison *c, const struct compared_part *p, bool *named)
 {
     struct client_part stable = {.topic = p->topic->name,
@@ -80,7 +86,7 @@ void mirror_judge_replicas(struct comparison *c, const struct compared_topic *t,
                                  : "set replication.factor in the mirror's file");
 }
 
-// Why the copy will never equal the source, or NULL.
+// Returns why the copy will never equal the source, or NULL.
 static const char *why_stopped(struct comparison *c, const struct compared_topic *t)
 {
     struct mirror_halt halt;
@@ -94,6 +100,7 @@ static const char *why_stopped(struct comparison *c, const struct compared_topic
     return t->replaced;
 }
 
+// Reports a copy that has stopped, or that the copier does not follow in all partitions yet.
 static void judge_copier(struct comparison *c, const struct compared_topic *t)
 {
     const char *stopped = why_stopped(c, t);
@@ -146,6 +153,7 @@ static void judge_promoted(struct comparison *c, const struct compared_topic *t)
                            t->name, late);
 }
 
+// Reports each topic pattern that matches no topic.
 static void judge_topic_patterns(struct comparison *c)
 {
     const char *list = c->only_topics ? c->only_topics : c->s->cfg.topics, *begin, *end;
@@ -191,7 +199,7 @@ void mirror_judge_topics(struct comparison *c)
 }
 
 // ---- groups ----------------------------------------------------------------------------------------------------------
-// The default stands in if the target does not tell.
+// Returns the target's offset.metadata.max.bytes, or Kafka's default if the target does not describe it.
 static int64_t metadata_limit(struct comparison *c)
 {
     const struct client_to to = {
@@ -204,7 +212,7 @@ static int64_t metadata_limit(struct comparison *c)
     return v ? strtoll(arena_text(c->a, "%.*s", v->value.n, v->value.p), NULL, 10) : METADATA_DEFAULT;
 }
 
-// *limit: -1 until it is needed.
+// Warns if offset metadata that is still to be committed is too long for the target. *limit caches the target's limit; -1: not read yet.
 static void judge_metadata(struct comparison *c, const struct compared_group *g, int64_t *limit)
 {
     int32_t longest = 0;
@@ -220,7 +228,8 @@ static void judge_metadata(struct comparison *c, const struct compared_group *g,
                            g->name, longest, *limit);
 }
 
-// A move is the remedy for an offset that is outdated, and cannot do its work where there is a conflict.
+// Reports an offset that conflicts or is outdated. A move of that group is blocked by a conflict, but is itself the remedy for an
+// outdated offset.
 static void judge_offset(struct comparison *c, const struct compared_offset *o)
 {
     const struct mirror_group_position *at = &o->at;
@@ -237,7 +246,8 @@ static void judge_offset(struct comparison *c, const struct compared_offset *o)
                            at->group, at->source, at->topic, at->partition);
 }
 
-// A group that was asked for by name and has no offsets loses none. One of MirrorMaker's expressions was meant to match others.
+// Reports each entry of `groups` that matches no group with offsets. A plain name gets a note, since a group without offsets loses none.
+// What looks like one of MirrorMaker's regular expressions blocks, since it was meant to match groups that would be left behind.
 static void judge_group_patterns(struct comparison *c)
 {
     const char *list = c->s->cfg.groups, *begin, *end;
@@ -272,7 +282,7 @@ static void judge_listing(struct comparison *c)
             "that this client may describe: name those that must move");
 }
 
-// False: they are too old to judge.
+// Reports saved offsets that the copier has not refreshed in time. Returns false in that case.
 static bool judge_saved_offsets(struct comparison *c)
 {
     int64_t age_ms = reactor_wall_ms(c->s->r) - c->copier.groups_ms;

@@ -4,6 +4,7 @@
 
 #include <stdint.h>
 
+// In the order of rising severity.
 enum mirror_finding_kind {
     MIRROR_FOUND_NOTE,    // the operator should know it, and nothing waits for it
     MIRROR_FOUND_LATE,    // the source has records that a promoted topic lacks
@@ -15,13 +16,14 @@ enum mirror_finding_kind {
 
 struct mirror_finding {
     enum mirror_finding_kind kind;
-    const char *topic; // NULL: it is not about one topic
-    const char *text;  // with the names, and the remedy. It may quote users' text
+    const char *topic; // NULL: the finding is not about one topic
+    const char *text;  // for the operator, with names and remedy; it may quote users' text
     struct mirror_finding *next;
 };
 
+// How a group's offset on the target relates to its offset at the source.
 enum mirror_position_state {
-    MIRROR_POSITION_MISSING,  // a move or the promotion commits it
+    MIRROR_POSITION_MISSING,  // not handed over yet; a move or the promotion commits it
     MIRROR_POSITION_MOVED,    // the target has it, or the group has continued from it there
     MIRROR_POSITION_OUTDATED, // it has since changed at the source only; another move commits it
     MIRROR_POSITION_CONFLICT, // the group has committed on both sides

@@ -1,4 +1,17 @@
-// This file decides what the source's response means for a partition: whether the two logs still agree, and what is appended.
+// This file decides what a fetch response of the source means for one partition of the copier: whether the two logs still agree, and
+// which batches are appended to the target.
+//
+// A partition begins in PART_COMPARING, with a fetch from the copy's last record. The source must have the same record there, and no
+// other up to the copy's end. In PART_COPYING, each batch that a read_committed consumer would see is then added to the *load*, the list
+// that send.c appends. Markers and aborted batches are dropped; the target covers their offsets with *fillers*, markers of its own.
+//
+// The partition is *halted* (stopped, with a saved reason) as
+// - diverged, if the source has other records than the copy, or ends before it;
+// - damaged, if a batch overlaps the previous one;
+// - stale, if compaction may have removed tombstones before they were copied.
+//
+// A corrupt batch or an implausible gap only fails the partition, which is tried again after a pause. Offsets that the source has deleted
+// before they were copied are skipped, and counted as missed.
 #include <inttypes.h>
 
 #include "engine/base/canary.h"
@@ -7,18 +20,20 @@
 #include "engine/base/point.h"
 #include "tools/mirror/copier_private.h"
 
+// The work on one partition's response.
 struct following {
     struct mirror *m;
     struct part *p;
-    struct mirror_walk walk;
-    struct load *load;
-    int64_t now_ms;
-    bool overdue; // a tombstone for a copied record may have come and gone since the partition last caught up
+    struct mirror_walk walk; // iterates over the response's batches
+    struct load *load;       // receives the batches to append
+    int64_t now_ms;          // on the wall clock
+    bool overdue; // the copy has lagged for longer than delete.retention.ms, so it may miss a tombstone
     bool begun;   // a batch of this response was taken
     bool held;    // the rest of this response is left to the next fetch
 };
 
-// The functions that return a bool here return false after they have reset the partition.
+// Unless their comment says otherwise, the steps below that return a bool return false after they have reset, failed or halted the
+// partition.
 static bool unreadable(struct following *f)
 {
     mirror_part_fail(f->m, f->p,
@@ -72,7 +87,8 @@ static bool compare(struct following *f)
     return !rc || unreadable(f);
 }
 
-// A deposed leader can seem truncated. So a partition that has diverged continues if the source shows the copy's last record again.
+// Switches to PART_COPYING, unless the partition was halted. A deposed leader can seem truncated, so a partition that has diverged
+// continues if the source shows the copy's last record again.
 static bool end_comparison(struct following *f)
 {
     struct part *p = f->p;
@@ -91,8 +107,8 @@ static bool end_comparison(struct following *f)
 }
 
 // ---- offsets ---------------------------------------------------------------------------------------------------------
-// No CRC covers a base offset. One that damage has lowered overlaps the batch before it. The partition stops for good, because a fetch
-// that begins at that batch would pass over it.
+// No CRC covers a base offset. If corruption has lowered one, the batch overlaps the previous batch. The partition then stops for good,
+// because a fetch that begins at the batch's true offset would pass over it.
 static bool check_overlap(struct following *f)
 {
     struct part *p = f->p;
@@ -106,8 +122,9 @@ static bool check_overlap(struct following *f)
     return false;
 }
 
-// One that damage has raised looks like a gap. But the batch then ends beyond the log, or overlaps the next one, or is not what a
-// fetch of its last offset returns. Such a partition does not advance, and is tried again, since another replica may be sound.
+// Checks a batch that follows a gap, since a base offset that corruption has raised looks the same. Such a batch ends beyond the log, or
+// overlaps the next batch, or is not what a fetch of its last offset returns. If the response has no next batch, this one becomes the
+// `suspect`, and waits for that fetch. At a bad batch the partition fails and is tried again, since another replica may be sound.
 static bool check_gap(struct following *f)
 {
     struct part *p = f->p;
@@ -131,8 +148,9 @@ static bool check_gap(struct following *f)
     return true;
 }
 
-// A topic that was once compacted keeps its gaps, and a copy that has them too is equal. But a gap at the beginning of a response may
-// hide a batch whose offset was lowered. So the partition begins again at its last record, which shows the overlap.
+// Checks a gap in a topic that is not compacted. The topic may have been compacted once, and then the copy should have that gap too. But
+// a gap at the beginning of a response may hide a batch whose offset was lowered. So, once its appends are acknowledged, the partition
+// begins again at its last record, which would show the overlap. That happens once for each gap.
 static bool check_unseen(struct following *f)
 {
     struct part *p = f->p;
@@ -146,6 +164,7 @@ static bool check_unseen(struct following *f)
     return false;
 }
 
+// Counts and logs the offsets from `from` to `until` as missed, except those that were skipped before.
 static void count_missed(struct mirror *m, struct part *p, int64_t from, int64_t until)
 {
     int64_t missed = until - SL_MAX(from, p->skipped_to);
@@ -161,6 +180,7 @@ static void count_missed(struct mirror *m, struct part *p, int64_t from, int64_t
 }
 
 // ---- copying ---------------------------------------------------------------------------------------------------------
+// Adds an AppendAt entry to the load: a batch, or without records a skip to `skip_to`. `end` is the target's log end after that entry.
 static void add(struct following *f, struct kp_records records, int64_t skip_to, int64_t end)
 {
     struct load *l = f->load;
@@ -176,6 +196,7 @@ static void add(struct following *f, struct kp_records records, int64_t skip_to,
     f->p->sent_end = end;
 }
 
+// Checks the current batch, trims what the copy has already, and adds it to the load unless it is a marker or aborted.
 static bool copy(struct following *f)
 {
     struct part *p = f->p;
@@ -280,6 +301,7 @@ void mirror_follow(struct mirror *m, struct part *p, struct kp_fetch_response_pa
 }
 
 // ---- offsets that the source has not got -----------------------------------------------------------------------------
+// Continues at the source's log start `start`. If that leaves offsets out, the partition first waits for a report to save the fact.
 static void skip_to(struct mirror *m, struct part *p, int64_t start)
 {
     p->next = p->source_start = start;
@@ -290,7 +312,7 @@ static void skip_to(struct mirror *m, struct part *p, int64_t start)
         count_missed(m, p, p->sent_end, start);
     SL_POINT("mirror-skipping");
     p->skipped_to = start;
-    // Once the offsets are filled, only the report tells a later copier to trim them, or that they were missed.
+    // Once the target has filled these offsets, only the report tells a later copier to trim them, or that they were missed.
     p->skip_unsaved = !SL_CANARY(MIRROR_SKIP_UNSAVED);
     mirror_part_reset(m, p);
     mirror_wake(m, &m->report_alarm, 0);
@@ -310,8 +332,8 @@ void mirror_follow_range(struct mirror *m, struct part *p, int64_t start, int64_
     } else if (p->halt.problem && start > p->tail.offset) {
         mirror_part_halt(m, p, p->halt.problem, "it had stopped before");
     } else if (p->step == PART_COPYING) {
-        mirror_part_reset(
-            m, p); // only the target knows what is missing: another copier may be ahead, or appends may fail
+        // Only the target knows what is missing: another copier may be ahead, or appends may fail.
+        mirror_part_reset(m, p);
     } else {
         p->source_end = SL_MAX(p->source_end, start);
         skip_to(m, p, start);

@@ -1,8 +1,13 @@
-// With client.rack, this fiber asks the source's leaders from which replica each partition should be fetched (KIP-392).
+// With client.rack, this fiber of the copier asks the source's leaders from which replica each partition should be fetched (KIP-392). It
+// sends each leader a minimal fetch with the rack, and notes the preferred replica. The partition's lane, the fiber that fetches it, then
+// passes it to a lane of that follower.
 //
 // A follower that has fallen behind looks like a source without new records. So a leader is asked again every second. Its response has
 // the ends by which the lag is measured, and names no follower that has left the in-sync replicas. Only the leader is compared with the
 // copy, and only the leader is believed about offsets that are missing.
+//
+// If a leader fails or names no follower, a partition that had a follower is reset, and so returns to its leader. The leader is then not
+// asked about that partition for cfg.topics_ms.
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
@@ -12,13 +17,13 @@
 
 enum { INTERVAL_MS = 1000, TOPIC_IDS_VERSION = 13 };
 
-// One request.
+// The request to one leader.
 struct leader_query {
     struct mirror *m;
     struct arena *arena;
-    int32_t node;
-    struct probes probes;
-    uint32_t cap;
+    int32_t node;         // the leader's broker id
+    struct probes probes; // its partitions; `error` stays set unless the leader names a follower
+    uint32_t cap;         // capacity of `probes.v`
 };
 
 void mirror_follower_leave(struct mirror *m, struct part *p)
@@ -77,7 +82,7 @@ static void ask_leader(void *item)
     for (const struct probe *probe = q->probes.v; probe < q->probes.v + q->probes.n; probe++) {
         if (!probe->error || !mirror_probe_valid(probe))
             continue;
-        if (probe->part->follower.chosen) // its fetch may never return
+        if (probe->part->follower.chosen) // the fetch from the follower may never return
             mirror_part_reset(m, probe->part);
         else
             mirror_follower_leave(m, probe->part);
@@ -87,7 +92,7 @@ static void ask_leader(void *item)
 
 static int ask_leaders(struct mirror *m, struct arena *a)
 {
-    // The leader of every partition that is being copied has a lane.
+    // The leader of every partition that is being copied has a lane, so there are no more leaders than lanes.
     struct leader_query *queries = must_array(a, m->lanes_n, sizeof(*queries));
     uint32_t n = 0;
     for (const struct topic *t = m->topics; t; t = t->hh.next) {

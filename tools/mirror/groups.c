@@ -1,4 +1,12 @@
-// This file saves the offsets of the source's groups in the state topic. Only cutover.c commits them on the target.
+// This file lists the consumer groups that a mirror selects, and saves their offsets at the source in the state topic, as records
+// offsets/ID/GROUP. They are committed on the target only by a move or a promotion (move.c).
+//
+// Listing asks all brokers at once, and adds the groups that the configuration names. It fails with -EAGAIN if a broker fails, or if a
+// partition of __consumer_offsets has no leader or is changing it, because groups could then be missing unnoticed.
+//
+// Saving fetches the groups' offsets, and writes the records that have changed. It deletes a record only if the group's coordinator has
+// responded without those offsets. It changes nothing for a topic that the source has deleted or recreated. If a group fails, none of its
+// records is deleted, and the other groups are still saved.
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
@@ -54,14 +62,15 @@ static struct mirror_group_offsets *requests_for(const struct mirror_groups *gro
     return v;
 }
 
+// One listing of a cluster's groups.
 struct listing {
     struct client *client;
     const struct mirror_config *cfg;
     struct arena *arena;
-    struct mirror_groups *groups;
-    struct mirror_groups stateless; // those whose state no broker has listed; before Kafka 2.6 that is all
-    const mirror_topic_metadata *coordinators; // NULL: they are unknown
-    const char *failure;
+    struct mirror_groups *groups;   // the result
+    struct mirror_groups stateless; // groups whose state no broker has listed; before Kafka 2.6, all
+    const mirror_topic_metadata *coordinators; // the metadata of __consumer_offsets; NULL: not known
+    const char *failure;                       // why the list may be incomplete; NULL: it is complete
 };
 
 struct broker_listing {
@@ -71,7 +80,7 @@ struct broker_listing {
 
 static const char OFFSETS_TOPIC[] = "__consumer_offsets";
 
-// *out is NULL if the topic does not exist, or the user may not describe it.
+// Reads the metadata of __consumer_offsets. *out is NULL if the topic does not exist, or the user may not describe it.
 static int describe_coordinators(struct listing *l, struct client_to to, struct kp_metadata_response *m,
                                  const mirror_topic_metadata **out)
 {
@@ -82,7 +91,8 @@ static int describe_coordinators(struct listing *l, struct client_to to, struct 
     return rc;
 }
 
-// ListGroups has no error for a partition that the broker does not lead yet, or no longer. So it must confirm its leaderships.
+// ListGroups has no error for a partition of __consumer_offsets that the broker does not lead yet, or no longer. So before and after that
+// request, the broker's own metadata must confirm the leaderships that are expected of it.
 static int confirm_coordinator(struct listing *l, struct client_to to)
 {
     struct kp_metadata_response m;
@@ -100,6 +110,7 @@ static int confirm_coordinator(struct listing *l, struct client_to to)
     return rc;
 }
 
+// Notes a failure if a partition of __consumer_offsets has no live leader, since no broker would list its groups.
 static void require_coordinators(struct listing *l, const struct kp_metadata_response *m)
 {
     for (int32_t i = 0; l->coordinators && i < l->coordinators->partitions_n; i++) {
@@ -138,7 +149,8 @@ static void list_at(void *item)
         l->failure = arena_text(l->arena, "%s", client_error(l->client));
 }
 
-// Kafka does not list a group that the user may not describe, and some services do not list idle ones.
+// Adds the groups that are configured by their exact name. Kafka does not list a group that the user may not describe, and some services
+// do not list idle groups.
 static void add_named(struct listing *l)
 {
     const char *list = l->cfg->groups, *begin, *end;
@@ -149,6 +161,7 @@ static void add_named(struct listing *l)
     }
 }
 
+// Adds the groups whose state is not known to the result. With `members`, DescribeGroups first finds out whether they have members.
 static void add_stateless(struct listing *l, bool members)
 {
     struct mirror_group_offsets *v = requests_for(&l->stateless, l->arena);
@@ -218,18 +231,20 @@ struct found {
     const struct mirror_saved_topic *topic;
 };
 
+// One saving of the groups' offsets.
 struct round {
     struct session *s;
     const struct mirror_saving *what;
     const struct mirror_groups *groups;
     struct arena *arena;
-    bool *responded; // by group
-    bool *same;      // by topic: the source still has the pinned topic
+    bool *responded; // by group: all its offsets in the mirror's topics were read
+    bool *same;      // by topic: the source still has the topic that was copied
     struct found *found;
     uint32_t found_n, found_cap;
 };
 
-// NULL, or why its offsets are not all known. An error in another topic does not count: its application may be running.
+// Adds a group's offsets to `found`. Returns NULL, or why they are not all known. An error in a topic that is not saved does not count:
+// that topic's application may be running.
 static const char *take_group(struct round *r, const struct mirror_group_offsets *g)
 {
     if (g->rc)
@@ -250,7 +265,8 @@ static const char *take_group(struct round *r, const struct mirror_group_offsets
     return NULL;
 }
 
-// Offsets vanish with their topic, and those of a successor mean other records. So the topics are checked after the offsets were read.
+// Sets `same`. Offsets vanish with their topic, and those of a later topic with that name mean other records. So the topics are checked
+// after the offsets were read.
 static int check_topics(struct round *r)
 {
     struct mirror_names names = {.v = must_array(r->arena, r->what->topics_n, sizeof(*names.v)),
@@ -280,6 +296,7 @@ static bool is_gone(const struct round *r, const char *key)
     return g && r->responded[g - r->groups->v];
 }
 
+// Returns the changes that make the state topic equal to what was found.
 static struct state_changes compare(const struct round *r)
 {
     const struct state *state = &r->s->state;
@@ -293,6 +310,7 @@ static struct state_changes compare(const struct round *r)
     return changes;
 }
 
+// Writes what has changed. The request that checks the topics is sent only if there is a change.
 static int write_found(struct round *r)
 {
     sl_sort(r->found, r->found_n, sizeof(*r->found), sl_compare_text);

@@ -1,8 +1,14 @@
-// A lane fetches the partitions that one broker of the source leads, or those that it serves as a follower, on a connection of its own.
-// It sends the next fetch while the target is still appending the last response.
+// A lane is one of the copier's connections to a broker of the source, with the fiber that fetches on it. It has partitions that this
+// broker leads, or partitions that it serves as a follower. The fiber fetches its partitions, lets follow.c choose the batches to copy,
+// and passes those to send.c. It sends the next fetch while the target is still appending, and pauses if too many appends are under way
+// or the rate limit is reached.
 //
 // A distant broker's partitions are divided among several lanes. A single one would be limited by the TCP window and by the broker's
 // largest response, and would leave the link idle between its fetches.
+//
+// If the connection or a whole fetch fails, all partitions leave the lane, and positions.c locates them again after a pause. An error in
+// one partition does that to this partition alone. If an offset is out of range, the lane reads the source's log start and end, and
+// follow.c decides what that means. A *probe* is a partition's entry in a request; a reset of the partition invalidates it.
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
@@ -14,46 +20,48 @@
 #include "proto/gen/keys.h"
 
 enum {
-    WAIT_MS = 500,
-    BY_NAME_VERSION = 12,       // the last of Fetch
-    FLYING_FETCHES = 3,         // the bytes of so many full responses may wait for the target
-    FLYING_MAX = 32,            // requests
-    SHARED_FETCHES = 4,         // the bytes of so many full responses are divided among the lanes
-    SHARED_DISTANT_FETCHES = 2, // the same for those that have grown with the distance
+    WAIT_MS = 500,              // how long a fetch waits for records
+    BY_NAME_VERSION = 12,       // the last version of Fetch that names topics by name
+    FLYING_FETCHES = 3,         // the bytes of this many full responses may wait for the target
+    FLYING_MAX = 32,            // this many append requests may wait for the target
+    SHARED_FETCHES = 4,         // the bytes of this many full responses are divided among the lanes
+    SHARED_DISTANT_FETCHES = 2, // the same for the lanes whose fetches have grown with the distance
     BURST_MS = 100,             // with a rate limit, the lanes share the bytes of this time
-    BURST_ROUND_TRIPS = 4,      // and each gets those of so many round trips
-    SURVEY_MS = 1000,
-    DISTANT_MS = 20, // of a round trip
+    BURST_ROUND_TRIPS = 4,      // and each lane also gets the bytes of this many round trips
+    FULL_FETCH_MS = 1000,       // a fetch names all of the lane's partitions this often
+    DISTANT_MS = 20,            // a broker with at least this round trip gets several lanes
 };
 
 struct lane {
-    struct list_node node;
+    struct list_node node; // in the copier's list of lanes
     struct mirror *m;
     int32_t broker;
-    bool of_follower;
-    int connection;   // below MIRROR_CONNECTIONS
-    uint32_t divided; // partitions to which it has assigned a connection
-    struct list_node parts;
-    // A new connection may lead to another log. So it is only opened after a failure, which has reset all partitions.
+    bool of_follower;       // the broker is fetched from as a follower
+    int connection;         // index among the broker's lanes, below MIRROR_CONNECTIONS
+    uint32_t divided;       // how many partitions this lane has assigned a connection to
+    struct list_node parts; // its partitions, in the order in which the next fetch names them
+    // NULL: not connected. A new connection may lead to another log, so one is opened only after a failure, which has reset all
+    // partitions.
     struct link *link;
-    int16_t version;
+    int16_t version; // of Fetch
     struct fetch_size size;
-    struct arena arena;
+    struct arena arena; // reset after each fetch
     // A broker looks up every partition of a fetch, also when the response is full already. So after a full response only the first
-    // `width` partitions are named; 0: all. The others' ends are still read every SURVEY_MS.
+    // `width` partitions are named; 0: all. The others' ends are still read every FULL_FETCH_MS.
     uint32_t width;
-    uint64_t survey_ns;
+    uint64_t full_fetch_ns; // when a fetch must name all partitions again, on the reactor's clock
 };
 
 // One fetch.
 struct round {
-    struct probes probes, doubts; // the latter: partitions whose offsets the source has not got
-    struct load *loads;
+    struct probes probes,
+        out_of_range;   // the partitions that are fetched; those whose offsets the source lacks
+    struct load *loads; // the batches to append, by partition
     uint32_t loads_n;
-    int64_t asked_ms;
-    uint64_t bytes;
-    uint32_t used; // the probes up to the last one that got bytes
-    bool partial;  // some of the lane's partitions are not named
+    int64_t asked_ms; // when the fetch was sent, on the wall clock
+    uint64_t bytes;   // of the records in the response
+    uint32_t used;    // number of probes up to the last one that got records
+    bool partial;     // some of the lane's partitions are not named
 };
 
 static void fail_all(struct lane *l, const char *why)
@@ -63,11 +71,13 @@ static void fail_all(struct lane *l, const char *why)
         mirror_part_fail(l->m, list_entry(list_first(&l->parts), struct part, in_lane), "source: %s", why);
 }
 
+// Under a rate limit, one fetch may ask for the bytes of this many ms.
 static uint64_t burst_ms(const struct lane *l)
 {
     return BURST_MS / l->m->lanes_n + 1 + BURST_ROUND_TRIPS * l->size.round_trip_ns / MS;
 }
 
+// Whether the lane is in use, and its distance has made its fetches larger than those from a nearby broker.
 static bool has_grown(const struct lane *l)
 {
     return l->size.bytes > MIRROR_FETCH_NEARBY && !list_empty(&l->parts);
@@ -80,6 +90,8 @@ static uint64_t grown_lanes(const struct mirror *m)
     return n;
 }
 
+// Returns the size of the lane's next fetch: what suits its link, within its share of the memory and of the rate limit. `grown` is the
+// result of grown_lanes.
 static uint32_t fetch_bytes(const struct lane *l, uint64_t grown)
 {
     const struct mirror *m = l->m;
@@ -93,7 +105,8 @@ static uint32_t fetch_bytes(const struct lane *l, uint64_t grown)
     return (uint32_t)SL_MAX(bytes, UINT64_C(1)); // a broker always returns the first batch whole
 }
 
-// A response that has grown with the distance must not hold back the next fetch either.
+// Whether so many appends are under way that the lanes must pause. Each grown lane raises the limit by its fetch size, so that one large
+// response does not hold back the next fetch.
 static bool target_is_behind(const struct mirror *m)
 {
     uint64_t usual = (uint64_t)m->nearby_bytes * FLYING_FETCHES, bytes = usual, grown = grown_lanes(m);
@@ -105,20 +118,20 @@ static bool target_is_behind(const struct mirror *m)
     return m->flying_bytes >= bytes || m->flying >= FLYING_MAX * bytes / usual;
 }
 
-// Returns whether all topics have ids.
+// Chooses the partitions and offsets of the next fetch. Returns whether all their topics have ids.
 static bool begin_round(struct lane *l, struct round *r)
 {
     uint32_t n = 0;
     bool ids = true;
     uint64_t now = reactor_now(l->m->s.r);
     list_foreach(at, &l->parts) n++;
-    bool partial = l->width && l->width < n && now < l->survey_ns;
+    bool partial = l->width && l->width < n && now < l->full_fetch_ns;
     if (partial)
         n = l->width;
     else
-        l->survey_ns = now + SURVEY_MS * MS;
+        l->full_fetch_ns = now + FULL_FETCH_MS * MS;
     *r = (struct round){.probes = {.v = must_have(arena_array(&l->arena, n, sizeof(struct probe)))},
-                        .doubts = {.v = must_have(arena_array(&l->arena, n, sizeof(struct probe)))},
+                        .out_of_range = {.v = must_have(arena_array(&l->arena, n, sizeof(struct probe)))},
                         .loads = must_have(arena_array(&l->arena, n, sizeof(struct load))),
                         .asked_ms = reactor_wall_ms(l->m->s.r),
                         .partial = partial};
@@ -144,14 +157,14 @@ static void take_partition(struct lane *l, struct round *r, struct probe *probe,
         r->used = SL_MAX(r->used, (uint32_t)(probe - r->probes.v) + 1);
     if (!mirror_probe_valid(probe) || probe->error)
         return;
-    probe->error = KERR_INVALID_REQUEST; // for a broker that names it twice
+    probe->error = KERR_INVALID_REQUEST; // marks the probe as handled, in case the broker names it twice
     if (response->error_code && (l->of_follower || response->error_code != KERR_OFFSET_OUT_OF_RANGE)) {
         mirror_part_refused(l->m, p, "fetching from the source", response->error_code, KP_STR_NULL);
     } else if (response->error_code ||
                (p->step == PART_COMPARING && response->high_watermark < p->sent_end)) {
-        r->doubts.v[r->doubts.n++] = *probe;
+        r->out_of_range.v[r->out_of_range.n++] = *probe;
     } else if (l->of_follower && response->preferred_read_replica >= 0 && response->records.n <= 0) {
-        mirror_part_reset(l->m, p); // it refers its consumers back to the leader
+        mirror_part_reset(l->m, p); // the follower refers its consumers back to the leader
     } else {
         int64_t asked_ms = l->of_follower ? mirror_follower_correct(p, response) : r->asked_ms;
         mirror_follow(l->m, p, response, asked_ms, &l->arena, &r->loads[r->loads_n]);
@@ -177,7 +190,8 @@ static void take_response(struct lane *l, struct round *r, struct kp_fetch_respo
     }
 }
 
-static void settle_doubts(struct lane *l, struct probes *starts)
+// Reads the source's log start and end for partitions whose offsets it lacks, and passes them to follow.c.
+static void resolve_out_of_range(struct lane *l, struct probes *starts)
 {
     struct mirror *m = l->m;
     struct probes ends = mirror_probes_copy(starts, &l->arena);
@@ -195,6 +209,7 @@ static void settle_doubts(struct lane *l, struct probes *starts)
     }
 }
 
+// Charges fetched bytes to the rate limit, by postponing the next fetch of all lanes.
 static void pace(const struct lane *l, uint64_t bytes)
 {
     struct mirror *m = l->m;
@@ -235,11 +250,11 @@ static void fetch(struct lane *l)
         mirror_send(m, r.loads, r.loads_n, &l->arena);
     }
     ask_free(&ask);
-    if (r.doubts.n)
-        settle_doubts(l, &r.doubts);
+    if (r.out_of_range.n)
+        resolve_out_of_range(l, &r.out_of_range);
 }
 
-// A fetch cannot tell the distance from a slow disk, or from its wait for records.
+// Times an ApiVersions request. A fetch cannot measure the distance, since it may also wait for a slow disk or for records.
 static void measure_round_trip(struct lane *l)
 {
     struct kp_api_versions_request req = {0};
@@ -278,8 +293,8 @@ static bool belongs_to(const struct part *p, const struct lane *l)
 
 static void enter_lane(struct mirror *m, struct part *p);
 
-// Partitions change lanes only between two fetches, which keeps their appends in order. They get their connection before the first
-// fetch, so that they are compared on it.
+// Assigns connections to new partitions, and moves those that belong to another lane. Partitions change lanes only between two fetches,
+// which keeps their appends in order. They get their connection before the first fetch, so that they are compared on it.
 static void hand_over(struct lane *l)
 {
     uint32_t connections = l->size.round_trip_ns >= DISTANT_MS * MS ? MIRROR_CONNECTIONS : 1;
@@ -291,7 +306,7 @@ static void hand_over(struct lane *l)
         if (belongs_to(p, l))
             continue;
         list_remove(at);
-        p->suspect.size = 0; // each replica compacts by itself
+        p->suspect.size = 0; // each replica compacts by itself, so another may have other batches
         enter_lane(l->m, p);
     }
 }
@@ -316,6 +331,7 @@ static void lane_fiber(void *arg)
     fiber_wait_done(&m->fibers);
 }
 
+// Finds the lane that a partition belongs to, or starts one.
 static struct lane *lane_of(struct mirror *m, const struct part *p)
 {
     list_foreach(at, &m->lanes)

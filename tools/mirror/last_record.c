@@ -1,6 +1,9 @@
-// This file finds the last record within a range of a mirror topic's offsets. See session_private.h.
+// This file finds the last record within a range of a mirror topic's offsets on the target. The range may end in *fillers*, the markers
+// that cover unused offsets, so the log end does not show where the copied records end.
 //
-// A log can be read only forwards, and the range may hold days of records or thousands of fillers. So the search bisects.
+// A log can be read only forwards, and the range may hold days of records or thousands of fillers. So the search bisects: it reads from
+// the middle until it meets a record, which raises the lower bound, or reaches the upper bound, which then drops to the middle. Offsets
+// that were deleted meanwhile are passed over. Any other error, or a fetch that makes no progress, fails the search.
 #include "engine/base/kerr.h"
 #include "engine/client/parts.h"
 #include "tools/mirror/batches.h"
@@ -14,7 +17,7 @@ struct search {
     const struct mirror_range *range;
     struct arena arena; // of one response
     struct mirror_scratch scratch;
-    int64_t end; // behind the last record that was seen
+    int64_t end; // the offset after the last record seen so far; at first the range's start
 };
 
 static int refused(struct search *s, int16_t error)
@@ -23,6 +26,7 @@ static int refused(struct search *s, int16_t error)
                           KP_STR_NULL);
 }
 
+// Fetches from `offset`. An empty response is retried with a wait, since the records may be in the remote store.
 static int fetch(struct search *s, int64_t offset, struct kp_fetch_response_partition_data *out)
 {
     struct client_to leader = {.route = CLIENT_NODE, .node = s->range->leader, .no_retry = true};
@@ -66,7 +70,7 @@ static int pass_deleted(struct search *s, int64_t *at)
     return 0;
 }
 
-// Reads one response from *at on, and moves that behind it.
+// Reads one response from offset *at on, and advances *at past its batches.
 static int read_some(struct search *s, int64_t *at)
 {
     struct kp_fetch_response_partition_data response = {0};

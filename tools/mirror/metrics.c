@@ -1,4 +1,6 @@
-// This file prints a mirror's status for Prometheus.
+// This file prints a mirror's status (status.h) in Prometheus's text format, for `sluice mirror run --metrics`. Every series has the
+// label `mirror`, and those about one topic also `topic`. A topic without a copy has no lag series, because 0 would look like a complete
+// copy.
 #include <math.h>
 
 #include "engine/base/sbuf.h"
@@ -20,6 +22,7 @@ static void label(struct sbuf *out, char before, const char *name, const char *v
     sbuf_putc(out, '"');
 }
 
+// Prints a metric with one series for the whole mirror.
 static void of_mirror(struct sbuf *out, const struct mirror_status *s, const char *name, const char *type,
                       const char *help, double value)
 {
@@ -29,7 +32,7 @@ static void of_mirror(struct sbuf *out, const struct mirror_status *s, const cha
     sbuf_printf(out, "} %.15g\n", value);
 }
 
-// A topic whose value is NAN has no series.
+// Prints a metric with one series for each topic. A topic whose value is NAN has no series.
 static void of_topics(struct sbuf *out, const struct mirror_status *s, const char *name, const char *type,
                       const char *help, double (*value)(const struct mirror_topic_status *t))
 {

@@ -1,4 +1,12 @@
-// This file commits groups' offsets on the target, for a promotion or for the move of one group.
+// This file commits consumer groups' offsets on the target, for a promotion or for `sluice mirror move`, which moves one group. cutover.c
+// repeats an attempt, with a new comparison of the clusters, until it succeeds or the time is over.
+//
+// A commit takes the source's offsets that were not handed over yet, but at most the end of the copy. It warns of any rewind, commits,
+// and saves the committed values in the state topic (placed/), by which later commands see which side has changed. A move first waits
+// until the group has no members at the source and the copy has reached its offsets. Afterwards it checks that the offsets have stayed.
+//
+// Metadata that the target finds too large is dropped, with a warning. Other failures, such as members on the target, fail the attempt.
+// The exceptions are in take_failure: above all, a forced promotion warns and leaves such a group behind.
 #include <inttypes.h>
 
 #include "engine/base/canary.h"
@@ -8,6 +16,7 @@
 #include "tools/mirror/offsets.h"
 
 // ---- what is committed -----------------------------------------------------------------------------------------------
+// Whether this command commits the offset. An offset that has changed at the source since a move is committed only by another move.
 static bool needs_commit(const struct cutover *c, const struct compared_offset *o)
 {
     const struct compared_topic *t = o->part->topic;
@@ -19,7 +28,8 @@ static bool needs_commit(const struct cutover *c, const struct compared_offset *
            SL_CANARY(MIRROR_REWINDS_GROUP);
 }
 
-// This comes before the commit, which an interruption could otherwise hide.
+// Warns if the commit makes the group skip records or read them again. This comes before the commit, which an interruption could
+// otherwise hide.
 static void announce(struct cutover *c, const struct compared_offset *o)
 {
     const struct mirror_group_position *at = &o->at;
@@ -40,7 +50,8 @@ static void announce(struct cutover *c, const struct compared_offset *o)
                     at->group, o->wanted, at->topic, at->partition, o->part->start);
 }
 
-// A consumer would validate the source's leader epoch against the target's, and stall. So none is committed.
+// Builds a group's commit, and marks its offsets as `chosen`. It has no leader epochs: a consumer would validate the source's epoch
+// against the target's, and stall.
 static struct mirror_group_offsets request_of(struct cutover *c, struct compared_group *g)
 {
     struct mirror_group_offsets out = {.name = g->name,
@@ -64,7 +75,8 @@ static struct mirror_group_offsets request_of(struct cutover *c, struct compared
 }
 
 // ---- failures --------------------------------------------------------------------------------------------------------
-// The target takes the partitions whose metadata fits, so a second commit restores theirs.
+// Commits all offsets with empty metadata, and then once more with their metadata. Of the second commit the target takes the partitions
+// whose metadata fits, so only oversized metadata is lost.
 static void commit_without_metadata(struct cutover *c, struct mirror_group_offsets *g)
 {
     struct mirror_group_offsets whole = *g;
@@ -84,7 +96,8 @@ static void commit_without_metadata(struct cutover *c, struct mirror_group_offse
         (void)mirror_offsets_commit(c->s.target, &whole, 1, &c->arena);
 }
 
-// No group holds a failover back for longer than the time to wait. Nor does one that runs on the target because it has moved.
+// Decides whether a group's failed commit fails the attempt, or is only a warning. No group holds a forced promotion back for longer than
+// the time to wait. Nor does a group hold any promotion back by running on the target after it has moved.
 static int take_failure(struct cutover *c, const struct compared_group *g,
                         const struct mirror_group_offsets *result)
 {
@@ -109,7 +122,8 @@ static int take_failure(struct cutover *c, const struct compared_group *g,
 }
 
 // ---- the record ------------------------------------------------------------------------------------------------------
-// `v` are a group's offsets in one topic. An empty record is written too, since a missing one means an older build.
+// Adds the records placed/ and offsets/ for `v`, a group's offsets in one topic. An empty placed/ is written too, since a missing one
+// means that an older build has committed the offsets.
 static void record_topic(struct cutover *c, const struct compared_offset *v, uint32_t n,
                          struct state_changes *changes)
 {
@@ -136,6 +150,7 @@ static void record_topic(struct cutover *c, const struct compared_offset *v, uin
                          mirror_offsets_write(a, source, source_n));
 }
 
+// Adds a group's records for all its topics. A move also marks the group as moved in each topic that is still being copied.
 static void record_group(struct cutover *c, struct compared_group *g, bool committed,
                          struct state_changes *changes)
 {
@@ -154,7 +169,7 @@ static void record_group(struct cutover *c, struct compared_group *g, bool commi
                              mirror_key(&c->arena, "moved", c->now.topics[i].id, g->name), "{}");
 }
 
-static void tell_moved(struct cutover *c, const struct compared_group *g)
+static void report_moved(struct cutover *c, const struct compared_group *g)
 {
     mirror_cutover_done(c, "group", g->name, "moved");
     if (g->active)
@@ -162,7 +177,8 @@ static void tell_moved(struct cutover *c, const struct compared_group *g)
                     g->name);
 }
 
-// The commit comes before its record: after a failure between them nobody has started the group, and the command is repeated.
+// The commit comes before its record in the state topic. After a failure between the two, nobody has started the group on the target, and
+// the command is repeated.
 int mirror_cutover_commit(struct cutover *c)
 {
     struct compared_group *groups = c->now.groups;
@@ -187,11 +203,12 @@ int mirror_cutover_commit(struct cutover *c)
         rc = v[i].rc ? take_failure(c, &groups[i], &v[i]) : 0;
     for (uint32_t i = 0; i < n && !rc; i++)
         if (!v[i].rc && v[i].topics_n)
-            tell_moved(c, &groups[i]);
+            report_moved(c, &groups[i]);
     return rc;
 }
 
 // ---- one group -------------------------------------------------------------------------------------------------------
+// Fails if the target lacks the offset's partition, or if the copy has not reached the offset yet.
 static int check_reached(struct cutover *c, const struct compared_offset *o)
 {
     const struct compared_topic *t = o->part->topic;
@@ -208,7 +225,7 @@ static int check_reached(struct cutover *c, const struct compared_offset *o)
     return 0;
 }
 
-// *work: there is something to commit.
+// Compares the group's offsets, and checks that it may move. Sets *work if there is something to commit.
 static int check_group(struct cutover *c, bool *work)
 {
     int rc = mirror_compare_groups(&c->now, true);
@@ -240,7 +257,8 @@ static const char *why_unchanged(const struct compared_group *g)
     return "already moved";
 }
 
-// A consumer that assigns its partitions itself is no member, so only a second comparison shows that it still runs.
+// One attempt of a move. A consumer that assigns its partitions itself is no member of its group, so only a second comparison, after the
+// commit, shows that it still runs at the source.
 static int move(struct cutover *c)
 {
     bool work = false;

@@ -1,4 +1,11 @@
-// This file sends requests about many groups to their coordinators. See offsets.h.
+// This file sends OffsetFetch, OffsetCommit and DescribeGroups for many groups at once. offsets.h has the interface.
+//
+// Each API is a struct operation, which builds a request and reads one group's result. All share one procedure: find the coordinators
+// that are not known, divide the groups into jobs by coordinator, and run the jobs concurrently. A job pipelines its requests on one
+// connection, with up to 200 groups in each where the version allows that.
+//
+// Groups whose coordinator is down, loading or has moved are looked up and tried again until the client's deadline, unless the caller has
+// set MIRROR_OFFSETS_ONCE. Any other error is final, and is stored in that group alone.
 #include "tools/mirror/offsets.h"
 
 #include "engine/base/kerr.h"
@@ -18,14 +25,14 @@
 
 enum {
     GROUPS_PER_REQUEST = 200,
-    GROUPS_PER_CONNECTION = 100, // fewer are not worth another one
+    GROUPS_PER_CONNECTION = 100, // fewer groups are not worth another connection
     // A broker takes a connection's next request only when the last commit is durable. Commits on several connections share a sync.
     COMMIT_CONNECTIONS = 8,
-    STABLE_VERSION = 7,     // of OffsetFetch
-    RIGHTS_VERSION = 3,     // of DescribeGroups
-    NOT_FOUND_VERSION = 6,  // of DescribeGroups: an unknown group is an error, without its rights
-    TOPIC_IDS_VERSION = 10, // of OffsetFetch and OffsetCommit
-    // A response that omits a group.
+    STABLE_VERSION = 7,     // the first version of OffsetFetch with require_stable
+    RIGHTS_VERSION = 3,     // the first of DescribeGroups with the authorized operations
+    NOT_FOUND_VERSION = 6,  // from this DescribeGroups on, an unknown group is an error, without its rights
+    TOPIC_IDS_VERSION = 10, // from this version on, OffsetFetch and OffsetCommit name topics by id
+    // The error for a group that its response omits.
     OMITTED = KERR_UNKNOWN_SERVER_ERROR,
 };
 
@@ -36,22 +43,23 @@ struct job {
     struct client *client;
     const struct operation *op;
     const char *doing; // for messages
-    unsigned flags;
+    unsigned flags;    // enum mirror_offsets_flags
     struct arena *arena;
     group **groups;
     uint32_t n;
-    bool own_connection;
-    int16_t version;
-    bool batched;
+    bool own_connection; // the job opens a connection, instead of using the client's
+    int16_t version;     // of the API, as negotiated with the broker
+    bool batched;        // that version can name several groups in a request
 };
 
 struct operation {
-    int16_t api, below;
+    int16_t api, below;   // API key; only versions below `below` are used, unless it is 0
     int16_t batched_from; // the first version whose request names several groups
     uint32_t connections; // to one broker, at most
     size_t response_size;
+    // Builds the request for `n` groups.
     const void *(*request)(const struct job *j, group **v, uint32_t n);
-    // Returns the group's Kafka error, or 0.
+    // Stores a group's result from the response. Returns the group's Kafka error, or 0.
     int16_t (*take)(const struct job *j, const void *response, group *g);
 };
 
@@ -265,6 +273,7 @@ static void take_result(const struct job *j, group *g, const struct client_call 
         g->message = g->rc ? arena_text(j->arena, "%s %s: %s", j->doing, g->name, failure) : NULL;
 }
 
+// Sends a job's requests, pipelined, and stores each group's result.
 static void exchange(struct job *j, struct client *c, struct client_to to)
 {
     to.below = j->op->below;
@@ -305,7 +314,7 @@ static int compare_coordinators(const void *x, const void *y)
     return (a > b) - (a < b);
 }
 
-// Returns how many have no coordinator; those come first.
+// Sorts the groups by coordinator. Returns how many have none; those come first.
 static uint32_t sort_by_coordinator(const struct job *all)
 {
     uint32_t n = 0;
@@ -315,6 +324,7 @@ static uint32_t sort_by_coordinator(const struct job *all)
     return n;
 }
 
+// Tries each group once, with at most `connections` to each coordinator.
 static void try_all(const struct job *all, uint32_t connections)
 {
     struct job find = *all, *jobs = NULL;
@@ -340,6 +350,7 @@ static void try_all(const struct job *all, uint32_t connections)
     free(jobs);
 }
 
+// Whether a group has failed in a way that a new lookup of its coordinator may cure.
 static bool lost_coordinator(const group *g)
 {
     if (!g->error)

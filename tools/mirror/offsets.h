@@ -8,24 +8,25 @@
 
 #include "tools/mirror/records.h"
 
+// A group's committed offsets in one topic.
 struct mirror_topic_offsets {
     const char *name;
     struct mirror_offset *v;
     uint32_t n;
-    int16_t error; // only with MIRROR_OFFSETS_BY_TOPIC: Kafka's, of a partition that `v` lacks
+    int16_t error; // only with MIRROR_OFFSETS_BY_TOPIC: Kafka's error for a partition that `v` lacks
 };
 
 struct mirror_group_offsets {
     const char *name;
-    int32_t coordinator; // -1: not known. It is looked up, and corrected if it has moved
+    int32_t coordinator; // broker id, or -1; it is looked up, and corrected if it has moved
     struct mirror_topic_offsets *topics;
     uint32_t topics_n;
     bool has_members; // set by mirror_groups_describe
     int32_t rights;   // likewise: a bit for each authorized operation; INT32_MIN: not known
     // The result.
-    int rc;        // 0, or -errno: -EACCES for a missing right, -EAGAIN for a retriable error
-    int16_t error; // Kafka's, of the group or of its first refused partition; 0 also if there was no response
-    const char *message; // with `rc`: the failure for a person, with the group's name
+    int rc;              // 0, or -errno: -EACCES for a missing right, -EAGAIN for a retriable error
+    int16_t error;       // Kafka's error for the group or one of its partitions; 0 also without a response
+    const char *message; // if `rc` is set: the failure as text, with the group's name
 };
 
 enum mirror_offsets_flags {

@@ -1,4 +1,11 @@
-// This file has a partition's failures, and its lag in time.
+// This file has the copier's bookkeeping for one partition: its failures, and its lag in time. copier_private.h has the interface.
+//
+// A reset takes the partition out of its lane (the fiber that fetches it), and makes positions.c find its position again from the
+// target's log. A failure is a reset after a pause, which doubles from 20 ms up to the report interval. A halt is for a copy that would
+// become wrong: it is logged and saved in the state topic. Only a partition that was halted as diverged is compared again later.
+//
+// For the lag in time, the partition keeps samples of the source's end, each with its time. When the copy reaches a sample's end, it has
+// everything that the source had at that time.
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -9,6 +16,7 @@
 
 enum { RETRY_MS = 20, RETRY_DOUBLINGS = 8, SAMPLES_PER_LAG = 8 };
 
+// Invalidates the partition's requests that are under way, and schedules its next attempt in `ms`.
 static void reset_after(struct mirror *m, struct part *p, uint64_t ms)
 {
     if (p->step != PART_LOCATING)
@@ -85,7 +93,7 @@ void mirror_part_seen(struct part *p, int64_t ms, int64_t stable, int64_t end)
     p->seen_ms = ms;
 }
 
-// The samples are spread over the current lag, which they then give to about an eighth.
+// The samples are spread over the current lag, so they give that lag to within about an eighth.
 void mirror_part_sample(struct part *p, int64_t ms, int64_t end)
 {
     if (p->source_stable <= p->copied_end) {

@@ -1,4 +1,9 @@
-// This file makes a plan from the comparison of the clusters, and from their rights and disks. See plan.h.
+// This file makes the plan that `sluice mirror plan` prints: what a mirror would copy, and what stands in its way. It changes nothing. It
+// compares the clusters (compare_private.h), tries the creation of each missing topic as a dry run, checks the client's rights on topics
+// and groups, and compares the source's sizes with the target's free space. plan.h describes the result.
+//
+// Each obstacle becomes a note, which is fatal if something would not be copied or promoted. Sizes that a cluster does not reveal stay
+// unknown, with a warning. Only a failure of the comparison, or of the Metadata requests for the rights, fails the call itself.
 #include "tools/mirror/plan.h"
 
 #include "engine/auth/acl.h"
@@ -15,12 +20,12 @@
 struct planning {
     struct session s;
     struct arena *a;
-    struct comparison now;
+    struct comparison now; // the comparison of the clusters
     struct mirror_plan *plan;
-    struct mirror_plan_note **last;
-    int16_t *replicas; // on the target, by topic
-    int64_t **sizes;   // at the source, by topic and partition
-    int64_t there;     // bytes that the target has of them
+    struct mirror_plan_note **last; // where the next note is linked
+    int16_t *replicas;              // by topic: replication factor on the target; 0: it is not copied
+    int64_t **sizes;                // by topic and partition: bytes of the largest replica at the source
+    int64_t there;                  // bytes that the target has of the copied topics already
 };
 
 static void note(struct planning *p, bool fatal, const char *text)
@@ -31,6 +36,7 @@ static void note(struct planning *p, bool fatal, const char *text)
 }
 
 // ---- rights ----------------------------------------------------------------------------------------------------------
+// Adds a fatal note if `has` lacks operations of `needs`. Both have a bit for each ACL operation.
 static void check_rights(struct planning *p, const char *cluster, const char *kind, const char *name,
                          int32_t has, uint32_t needs)
 {
@@ -76,6 +82,7 @@ static int check_topic_rights(struct planning *p)
     return rc;
 }
 
+// Lists the selected groups, and checks the right to commit their offsets on the target.
 static void plan_groups(struct planning *p)
 {
     uint32_t n = 0;
@@ -98,6 +105,7 @@ static void plan_groups(struct planning *p)
 }
 
 // ---- topics ----------------------------------------------------------------------------------------------------------
+// Returns what the mirror would do with a topic, and sets t->replicas to its replication factor on the target.
 static const char *plan_action(struct planning *p, const struct compared_topic *c, struct mirror_new_topic *t)
 {
     if (c->state == TOPIC_ABSENT) {
@@ -160,6 +168,7 @@ static void plan_topic(struct planning *p, const struct compared_topic *compared
 }
 
 // ---- disks -----------------------------------------------------------------------------------------------------------
+// Adds the partition sizes of one log directory to `sizes` or `there`.
 static void take_dir(struct planning *p, bool source, const log_dir *d)
 {
     for (int32_t i = 0; i < d->topics_n; i++) {
@@ -177,7 +186,8 @@ static void take_dir(struct planning *p, bool source, const log_dir *d)
     }
 }
 
-// The usable bytes of a cluster's brokers, or -1. Directories of one broker that report the same size are taken for one file system.
+// Reads the log directories of a cluster. Returns their usable bytes, or -1 if a broker does not describe them. Directories of one broker
+// that report the same size and nearly the same free space are counted as one file system.
 static int64_t read_dirs(struct planning *p, bool source)
 {
     const struct kp_metadata_response *m = source ? &p->now.all.source : &p->now.all.target;
@@ -226,7 +236,7 @@ static void plan_disks(struct planning *p)
 }
 
 // ---- all of it -------------------------------------------------------------------------------------------------------
-// A copy that has not begun, or is behind, is what a plan expects.
+// Turns the comparison's findings into notes, except those about a copy that has not begun or is behind, which a plan expects.
 static void take_findings(struct planning *p)
 {
     int64_t bytes = 0;

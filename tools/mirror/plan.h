@@ -6,15 +6,16 @@
 
 struct mirror_plan_topic {
     const char *name;
-    const char *action; // "create", "continue", "promoted" or "none"
-    int32_t partitions;
+    const char *action;                       // "create", "continue", "promoted" or "none"
+    int32_t partitions;                       // at the source
     int16_t source_replicas, target_replicas; // replication factors; 0: not known
-    int64_t missing;                          // offsets of the source that the target lacks; -1: not known
-    int64_t offsets;                          // between the source's log start and end; -1: not known
-    int64_t bytes;                            // of one replica at the source; -1: not known
+    int64_t missing;      // number of the source's offsets that the target lacks; -1: not known
+    int64_t offsets;      // number of offsets in the source's logs; -1: not known
+    int64_t bytes;        // of one replica at the source; -1: not known
     const char *settings; // KEY=VALUE with blanks between them: what the target's topic would get
 };
 
+// A warning or an error for the operator.
 struct mirror_plan_note {
     bool fatal; // something would not be copied or promoted
     const char *text;
@@ -26,13 +27,13 @@ struct mirror_plan {
     uint32_t topics_n;
     const char **groups; // sorted
     uint32_t groups_n;
-    int64_t
-        needed_bytes;   // on the target, with all replicas, beyond what it has of these topics; -1: not known
+    // The space that the target needs for all replicas, beyond what it has of these topics already. -1: not known.
+    int64_t needed_bytes;
     int64_t free_bytes; // in the target's log directories; -1: not known
     struct mirror_plan_note *notes;
 };
 
-// Fiber. The plan lives in `a`. 0, or -errno with `err`.
+// Fiber. Makes the plan, which lives in `a`. Returns 0, also with fatal notes; or -errno with `err`.
 int mirror_plan(struct reactor *r, const struct mirror_config *cfg, struct arena *a, struct mirror_plan *out,
                 char *err, size_t cap);
 

@@ -1,5 +1,12 @@
-// This file keeps the leaders of both clusters current, and finds where copying continues: at the target's high watermark. It also
-// reads the last record below that, for follow.c to compare.
+// This file is the copier's fiber that keeps the leaders of both clusters current, and *locates* partitions: it finds where copying
+// continues, which is at the target's high watermark. Each round:
+// 1. reads both clusters' metadata, and resets the partitions whose leader or epoch has changed;
+// 2. reads the target's log start and end for the partitions that are due, with one request to each leader;
+// 3. searches backwards from the end, past *fillers* (markers for unused offsets), for the last record, and notes its hash;
+// 4. hands each partition to a lane (lane.c), which fetches the source from that record on, for follow.c to compare.
+//
+// A partition without a leader, or whose request fails, is located again after a pause. A source topic that is gone or was recreated
+// becomes the topic's problem in the status. A *probe* is a partition's entry in a request; a reset of the partition invalidates it.
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
@@ -11,7 +18,8 @@
 enum { STEP_GROWTH = 8, TOPICS_AGAIN_MS = 1000 };
 
 // ---- leaders ---------------------------------------------------------------------------------------------------------
-// The brokers take turns, because one that is cut off from its controller goes on naming the old leaders.
+// Reads one cluster's metadata. Its brokers take turns, because a broker that is cut off from its controller goes on naming the old
+// leaders.
 static int ask_leaders(struct mirror *m, enum mirror_side side, const struct mirror_names *names,
                        struct arena *a, struct kp_metadata_response *out)
 {
@@ -29,7 +37,8 @@ static int ask_leaders(struct mirror *m, enum mirror_side side, const struct mir
     return side == SIDE_SOURCE ? mirror_of_source(&m->s, rc) : mirror_of_target(&m->s, rc);
 }
 
-// `t` NULL: the cluster has no such topic. A new epoch may come with a shorter log, on either side.
+// Takes one cluster's leaders from `t`, which is NULL if that cluster has no such topic. A new leader or epoch resets a running
+// partition, because it may come with a shorter log, on either side. An older epoch is stale metadata, and is ignored.
 static void take_leaders(struct mirror *m, struct topic *topic, enum mirror_side side,
                          const mirror_topic_metadata *t)
 {
@@ -49,6 +58,7 @@ static void take_leaders(struct mirror *m, struct topic *topic, enum mirror_side
     }
 }
 
+// Checks that the source still has the topic that was copied, and takes the leaders of both clusters.
 static void take_topic(struct mirror *m, struct topic *t, const struct kp_metadata_response metadata[SIDES],
                        struct arena *a)
 {
@@ -101,9 +111,9 @@ static int refresh(struct mirror *m, struct arena *a)
 // ---- the last record -------------------------------------------------------------------------------------------------
 // The search reads the offsets from `from` to `until`. If they have only fillers, it goes on with a wider range before them.
 struct search {
-    int64_t start, end; // of the log
-    int64_t from, until;
-    int64_t width;
+    int64_t start, end;  // the target's log start and high watermark
+    int64_t from, until; // the current range; `until` is exclusive
+    int64_t width;       // of the range, in offsets; it grows by the factor STEP_GROWTH
 };
 
 static void widen(struct search *s, struct probe *probe)
@@ -114,6 +124,7 @@ static void widen(struct search *s, struct probe *probe)
     s->from = probe->offset = SL_MAX(s->until - s->width, s->start);
 }
 
+// Ends a search: the source is fetched from the copy's last record on, or from the copy's log start if it has no record.
 static void found(struct mirror *m, struct part *p, const struct search *s)
 {
     if (s->end < p->copied_end) // the target has lost records, so the samples say nothing about it
@@ -127,7 +138,7 @@ static void found(struct mirror *m, struct part *p, const struct search *s)
     mirror_lane_join(m, p);
 }
 
-// Notes the last record of the response that lies within the log, and advances the probe. 0 or -errno.
+// Sets the partition's `tail` to the response's last record within the searched range, and advances the probe. Returns 0 or -errno.
 static int scan(struct mirror *m, struct probe *probe, const struct search *s,
                 struct kp_fetch_response_partition_data *response, struct arena *a)
 {
@@ -174,6 +185,7 @@ static bool take_tail(struct mirror *m, struct probe *probe, struct search *s,
     return true;
 }
 
+// Whether the probe's partition is still being located, in the same attempt.
 static bool is_open(const struct probe *probe)
 {
     return mirror_probe_valid(probe) && probe->part->step == PART_LOCATING;
@@ -196,7 +208,8 @@ static bool take_tails(struct mirror *m, struct probes *probes, struct search *s
     return advanced;
 }
 
-// One fetch for all searches that are open. It names topics by id, so a namesake of the topic cannot have given the log end.
+// Sends one fetch for all open searches, and fails them if none advances. The fetch names topics by id, which confirms that the log end,
+// which ListOffsets read by name, was not that of another topic with this name.
 static void search_once(struct mirror *m, int32_t node, struct probes *probes, struct search *searches)
 {
     struct client_to to = {.route = CLIENT_NODE, .node = node, .no_retry = true};
@@ -217,6 +230,7 @@ static void search_once(struct mirror *m, int32_t node, struct probes *probes, s
     arena_free(&a);
 }
 
+// Locates the partitions that one broker of the target leads.
 static void locate_at(struct mirror *m, int32_t node, struct probes *probes, struct arena *a)
 {
     struct probes starts = mirror_probes_copy(probes, a);
@@ -251,7 +265,8 @@ static void locate_at(struct mirror *m, int32_t node, struct probes *probes, str
 }
 
 // ---- rounds ----------------------------------------------------------------------------------------------------------
-// Also sets the alarm for those that are due later.
+// Returns the partitions that are to be located now, and sets the alarm for those that are due later. A halted partition is tried again
+// only if it has diverged, since a deposed leader can cause that.
 static struct probes collect_due(struct mirror *m, struct arena *a)
 {
     uint64_t now = reactor_now(m->s.r);
@@ -274,7 +289,7 @@ static struct probes collect_due(struct mirror *m, struct arena *a)
     return due;
 }
 
-// A partition is located only with metadata that is younger than its failure.
+// One round. The due partitions are collected first, so that each is located with metadata that is newer than its failure.
 static int locate(struct mirror *m, struct arena *a)
 {
     struct probes due = collect_due(m, a), some = mirror_probes_copy(&due, a);

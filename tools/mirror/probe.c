@@ -1,4 +1,8 @@
-// This file builds the requests that the copier sends to a leader about several partitions.
+// This file builds the Fetch and ListOffsets requests that the copier sends to a broker about several partitions, and matches the
+// responses to those partitions. A *probe* is one partition's entry in such a request. It notes the partition's `attempt`, so a response
+// that arrives after the partition was reset can be recognized and ignored. copier_private.h has the interface.
+//
+// ListOffsets is sent once. A partition that its response omits, or that has an impossible offset, gets an error code in its probe.
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "tools/mirror/copier_private.h"
@@ -66,7 +70,8 @@ void mirror_probes_fetch(const struct probes *probes, uint32_t bytes, struct are
         parts[i].partition = p->index;
         parts[i].current_leader_epoch = p->leader[probes->side].epoch;
         parts[i].fetch_offset = probes->v[i].offset;
-        // The batch after a suspect one has to begin within the response.
+        // A suspect batch is one after a gap, which follow.c checks against the next batch. So that next batch has to begin within the
+        // response.
         uint64_t wanted = p->suspect.size ? UINT64_C(2) * p->suspect.size + bytes : each;
         parts[i].partition_max_bytes = (int32_t)SL_MIN(wanted, (uint64_t)INT32_MAX);
         out->max_bytes = SL_MAX(out->max_bytes, parts[i].partition_max_bytes);

@@ -1,5 +1,17 @@
-// This file promotes mirror topics. Removing the setting is the only step that cannot be undone, and a promotion that is interrupted
-// before or after it can be repeated.
+// This file promotes mirror topics: it turns the target's copies into ordinary topics that take producers. cutover.c repeats the attempt
+// below, with a new comparison of the clusters, until it succeeds or the time is over. A topic's *cut* is the record in the state topic
+// that says where its copied records end.
+// 1. Wait until everything is copied, the source has been quiet, and the copier has reported anew.
+// 2. Commit the groups' offsets on the target, and copy the topics' settings.
+// 3. Compare again, save provisional cuts, and *open* each topic by removing its setting sluice.mirror.
+// 4. Raise the cuts over anything that a copier appended meanwhile, and save them as final.
+// 5. Compare a last time. If the source was written to, the topics stay promoted, but the result is -ESTALE.
+//
+// A forced promotion does not contact the source. It saves provisional cuts, leaves a gap of unused offsets so that no offset of the
+// source is reused, commits the offsets that the copier saved, opens the topics, and saves the cuts as final.
+//
+// Opening a topic cannot be undone. A promotion that is interrupted before or after it can be repeated, and continues from the saved
+// cuts.
 #include <inttypes.h>
 
 #include "engine/base/canary.h"
@@ -11,6 +23,7 @@
 #include "tools/mirror/cutover_private.h"
 #include "proto/gen/keys.h"
 
+// How often an append that leaves a gap is tried, and how often a leader is asked whether it has noticed the promotion.
 enum { CONFLICTS_MAX = 20, NOTICE_TRIES = 8 };
 
 // Whether this attempt promotes the partition.
@@ -20,7 +33,8 @@ static bool is_copying(const struct compared_part *p)
 }
 
 // ---- while the source is there ---------------------------------------------------------------------------------------
-// A partition whose end has changed since the last call, which restarts the quiet period; or NULL.
+// Returns a partition whose end at the source has changed since the last call, or NULL. A change restarts the quiet period, as does the
+// first call.
 static const struct compared_part *find_written(struct cutover *c)
 {
     const struct compared_part *written = NULL;
@@ -41,7 +55,7 @@ static const struct compared_part *find_written(struct cutover *c)
     return written;
 }
 
-// Waiting for the copier is part of the quiet period.
+// Checks the conditions of step 1. The source's ends are noted first, so that the time spent waiting for the copier counts as quiet.
 static int check_source(struct cutover *c)
 {
     const struct compared_part *written = find_written(c);
@@ -59,6 +73,7 @@ static int check_source(struct cutover *c)
     return rc ? rc : mirror_cutover_confirmed(c);
 }
 
+// Gives a topic the source's current settings, except those that would delete records sooner.
 static int copy_settings(struct cutover *c, const struct compared_topic *t)
 {
     struct client_setting *settings;
@@ -79,8 +94,9 @@ static int copy_settings(struct cutover *c, const struct compared_topic *t)
     return n ? mirror_of_target(&c->s, mirror_alter_topic(c->s.target, t->name, settings, n)) : 0;
 }
 
-// The source may have deleted records by mistake, and then these are their last copy. Its log start does not show that.
-static void tell_kept(struct cutover *c, const struct compared_part *p)
+// Warns if the copy has records below the source's log start. They are not deleted: the source may have deleted them by mistake, and then
+// this is their last copy.
+static void warn_of_kept_records(struct cutover *c, const struct compared_part *p)
 {
     const config_entry *policy = mirror_find_setting(&p->topic->both->target_settings, "cleanup.policy");
     int64_t theirs = SL_MIN(p->source_start, p->copied_end);
@@ -107,19 +123,20 @@ static int prepare_topics(struct cutover *c)
             continue;
         rc = copy_settings(c, t);
         for (const struct compared_part *p = t->parts; p < t->parts + t->parts_n && !rc; p++)
-            tell_kept(c, p);
+            warn_of_kept_records(c, p);
     }
     return rc;
 }
 
 // ---- the cut ---------------------------------------------------------------------------------------------------------
-// A promotion that was interrupted after it opened a topic has left its cut unfinished.
+// Whether a topic lacks its final cut. That includes a topic that an interrupted promotion has opened already.
 static bool needs_cut(const struct compared_topic *t)
 {
     return t->state == TOPIC_COPYING || (t->state == TOPIC_PROMOTED && !t->promotion.cut.promoted);
 }
 
-// Without the source, only a gap or an unchanged log proves that no copier has appended behind the cut.
+// Whether a topic's cut may be saved as final; warns if not. Without the source, only a gap or an unchanged log proves that no copier has
+// appended after the cut.
 static bool is_cut_exact(struct cutover *c, const struct compared_topic *t)
 {
     bool grown = false;
@@ -134,6 +151,7 @@ static bool is_cut_exact(struct cutover *c, const struct compared_topic *t)
     return false;
 }
 
+// Saves each partition's `copied_end` as the cut: as final with `promoted`, otherwise as provisional.
 static int write_cuts(struct cutover *c, bool promoted)
 {
     struct arena *a = &c->arena;
@@ -149,7 +167,9 @@ static int write_cuts(struct cutover *c, bool promoted)
     return mirror_of_target(&c->s, mirror_state_write(&c->s.state, &changes));
 }
 
-// An AppendAt without records. `mirror` NULL: as to an ordinary topic.
+// Sends an AppendAt without records, which moves the log end from `from` to `to`, and conflicts if the log does not end at `from`. With
+// equal offsets it only waits for the commit; a `from` of -1 always conflicts, and so reads the end. `mirror` is NULL for an ordinary
+// topic.
 static int skip(struct cutover *c, const struct compared_part *p, const char *mirror, int64_t from,
                 int64_t to, struct kp_append_at_response_partition *out)
 {
@@ -160,15 +180,16 @@ static int skip(struct cutover *c, const struct compared_part *p, const char *mi
     return mirror_of_target(&c->s, rc && rc != -EPROTONOSUPPORT ? -EAGAIN : rc);
 }
 
-// The source may have served offsets beyond the copy's end. New records must not get those, or a job that is restored from a checkpoint
-// would skip them. So they begin a gap after the highest offset that is known of the partition.
+// Returns the offset at which new records begin after a forced promotion. The source may have delivered offsets beyond the copy's end.
+// New records must not get those, or a job that is restored from a checkpoint would skip them. So they begin a gap after the highest
+// offset that is known of the partition.
 static int64_t resume_at(const struct cutover *c, const struct compared_part *p, int64_t end)
 {
     return c->how->gap ? SL_MAX(end, p->source_end) + c->how->gap : end;
 }
 
-// The log may have a gap from an earlier attempt, which is only widened. A copier may still be appending, so after a conflict the
-// copy's end is read from the log.
+// Moves a partition's log end past the gap. The log may have a gap from an earlier attempt, which is only widened. A copier may still be
+// appending, so after a conflict the copy's end is read from the log.
 static int leave_gap(struct cutover *c, struct compared_part *p)
 {
     struct kp_append_at_response_partition r;
@@ -215,7 +236,7 @@ static int leave_gaps(struct cutover *c)
     return rc;
 }
 
-// Returns the partition's log end once its leader takes no more copies, or -1.
+// Waits until the partition's leader has noticed the promotion, and so takes no more copies. Returns its log end, or -1 on failure.
 static int64_t wait_for_leader(struct cutover *c, const struct compared_part *p)
 {
     struct kp_append_at_response_partition r;
@@ -226,7 +247,7 @@ static int64_t wait_for_leader(struct cutover *c, const struct compared_part *p)
     return r.error_code == KERR_OFFSET_OUT_OF_RANGE ? r.end_offset : -1;
 }
 
-// 0: it is not known.
+// Returns the source's min.insync.replicas, or else the value that the copier saved; 0 if neither is known.
 static int16_t source_min_insync(struct cutover *c, const struct compared_topic *t)
 {
     const char *saved = mirror_state_get(&c->s.state, mirror_key(&c->arena, "insync", t->id, NULL));
@@ -244,7 +265,8 @@ static int32_t fewest_in_sync(const mirror_topic_metadata *t)
     return n;
 }
 
-// The value that the topic is to get, or NULL. It is never lowered, and never raised so far that producers would be refused.
+// Returns the min.insync.replicas that the topic is to get, or NULL for no change. The value is never lowered, never raised so far that
+// producers would be refused, and left alone if it was set on the topic itself.
 static const char *choose_min_insync(struct cutover *c, const struct compared_topic *t)
 {
     const config_entry *set = mirror_find_setting(&t->both->target_settings, CLIENT_MIN_INSYNC);
@@ -269,7 +291,8 @@ static const char *choose_min_insync(struct cutover *c, const struct compared_to
     return n > ours ? arena_text(&c->arena, "%d", n) : NULL;
 }
 
-// One request makes both changes, so that no producer's record is acknowledged with fewer copies in between.
+// Removes sluice.mirror and raises min.insync.replicas. One request makes both changes, so that no producer's record is acknowledged with
+// fewer copies in between. If the target refuses that request, the topic is opened without the second change.
 static int open_topic(struct cutover *c, const struct compared_topic *t)
 {
     const struct client_setting v[] = {
@@ -295,7 +318,7 @@ static int open_topics(struct cutover *c)
         if (!rc)
             mirror_cutover_done(c, "topic", t->name, "promoted");
     }
-    // Producers do not retry the error of a leader that has not heard of the promotion yet.
+    // Producers do not retry the error of a leader that has not heard of the promotion yet. So wait for each leader of each topic.
     for (const struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++) {
         const struct compared_part *first = p->topic->parts;
         while (first->leader != p->leader)
@@ -306,7 +329,8 @@ static int open_topics(struct cutover *c)
     return rc;
 }
 
-// If the source was written to after the last check, a copier may have appended some of that before the topic was opened.
+// Step 4. If the source was written to after the last check, a copier may have appended some of those records before the topic was
+// opened.
 static int settle_cuts(struct cutover *c)
 {
     struct kp_append_at_response_partition r;
@@ -317,7 +341,7 @@ static int settle_cuts(struct cutover *c)
         if (is_copying(p) && !SL_CANARY(MIRROR_NO_RECHECK))
             c->written = arena_text(&c->lasting, "%s", p->topic->name);
         int64_t end = wait_for_leader(c, p);
-        // This waits until the copies are committed. It conflicts if producers have begun.
+        // The empty append waits until the copied records are committed. It conflicts, which is ignored, if producers have begun.
         rc = end < 0 ? MIRROR_FAIL(&c->s, -EAGAIN,
                                    "target: the leader of partition %s-%d has not confirmed the promotion",
                                    p->topic->name, p->index)
@@ -357,7 +381,7 @@ static int promote_by_force(struct cutover *c)
     return rc ? rc : write_cuts(c, true);
 }
 
-// The groups take time, so the source is checked again just before the step that cannot be undone.
+// Steps 1 to 3. The groups take time, so the source is checked again just before the topics are opened.
 static int hand_over(struct cutover *c)
 {
     int rc = check_source(c);
@@ -374,7 +398,7 @@ static int hand_over(struct cutover *c)
     return rc ? rc : open_topics(c);
 }
 
-// Success rests on a comparison that was made after the topics were opened.
+// Step 5. Success rests on a comparison that was made after the topics were opened.
 static int verify(struct cutover *c)
 {
     for (const struct compared_topic *t = c->now.topics; t < c->now.topics + c->now.topics_n; t++)
@@ -391,6 +415,7 @@ static int verify(struct cutover *c)
     return rc;
 }
 
+// One attempt without `force`. It skips the steps that an earlier attempt or command has completed.
 static int promote(struct cutover *c)
 {
     bool copying = false, unfinished = false;

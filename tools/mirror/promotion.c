@@ -1,7 +1,12 @@
-// This file reads what the state topic says about promoted topics. See session_private.h.
+// This file looks up promoted topics in the loaded state topic; promote.c performs the promotion. A promotion leaves a *cut*, the offsets
+// at which the copied records end. Later, fetch-late and failback add *spans*, which map the records that they have copied.
+//
+// A topic counts as promoted if it has a cut that is final, or a cut and no sluice.mirror setting any more. If the promoted topic was
+// deleted on the target, its cut still counts for as long as the source has the same topic, so that the copier does not mirror it again.
+// Spans are loaded up to the first one that is malformed or does not continue the previous one. Nothing here sends a request.
 #include "tools/mirror/session_private.h"
 
-// State from before the record copy/TOPIC existed has the id only in the topic's last report.
+// Finds the id of the last copy that had this name. Older copiers wrote no record copy/TOPIC, and left the id only in the topic's report.
 static bool last_copy(const struct session *s, const char *topic, struct arena *a, struct sl_uuid *id)
 {
     struct mirror_progress progress;

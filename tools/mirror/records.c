@@ -1,4 +1,8 @@
-// This file writes and parses the values of the state topic. See records.h.
+// This file writes and parses the JSON values of the mirror's state topic. records.h lists the keys and the format of each value.
+//
+// Each kind of record has a _write and a _read function. A reader checks the type and range of every member, so that later arithmetic
+// cannot overflow, and returns false for a malformed value. Members that older copiers did not write are optional. Running out of memory
+// ends the process.
 #include "tools/mirror/records.h"
 
 #include <inttypes.h>
@@ -9,6 +13,7 @@
 #include "engine/base/json_write.h"
 #include "engine/base/must.h"
 
+// The largest time or duration that is accepted, in ms.
 #define TIME_MAX (INT64_C(1) << 53)
 enum { PARTITION_FIELDS = 8, OFFSET_FIELDS = 4 };
 
@@ -56,6 +61,7 @@ static void put_optional(struct sbuf *b, const char *name, const char *text)
         json_put_text(b, name, text);
 }
 
+// Closes the JSON text with `end`, and moves it into the arena.
 static const char *finish(struct arena *a, struct sbuf *b, const char *end)
 {
     sbuf_puts(b, end);
@@ -65,7 +71,7 @@ static const char *finish(struct arena *a, struct sbuf *b, const char *end)
 }
 
 // ---- reading ---------------------------------------------------------------------------------------------------------
-// Each of these returns false for a value that is missing or of another type.
+// These helpers return false, or NULL, for a value that is missing or of another type.
 static const struct json *parse(struct arena *a, const char *value)
 {
     char err[128];
@@ -100,7 +106,7 @@ static bool is_array(const struct json *j, uint32_t least)
     return j && j->type == JSON_ARRAY && j->items_n >= least;
 }
 
-// A problem that a later release has added still counts as one.
+// An unknown name, as from a later release, is read as MIRROR_FAILING, so that it still counts as a problem.
 static bool get_problem(const struct json *j, enum mirror_problem *out)
 {
     const char *name;
@@ -144,6 +150,7 @@ bool mirror_halt_read(struct arena *a, const char *value, struct mirror_halt *ou
     const struct json *j = parse(a, value);
     if (!j || !get_problem(json_member(j, "problem"), &out->problem))
         return false;
+    // A stop record always stops its partition, even if the problem's name is unknown.
     out->problem = SL_MAX(out->problem, (enum mirror_problem)MIRROR_STALE);
     return get_text(json_member(j, "message"), &out->message);
 }
@@ -348,7 +355,7 @@ static bool read_partition(const struct json *j, struct mirror_partition_status 
            get_bool(&j->items[6], &out->following) && get_problem(&j->items[7], &out->problem);
 }
 
-// Older copiers do not write this list.
+// Reads the list "seen". Older copiers do not write it; its values are then estimated from the partition's end and lag.
 static void read_seen(const struct json *list, struct mirror_progress *out)
 {
     for (int32_t i = 0; i < out->topic.partitions_n; i++) {

@@ -1,5 +1,6 @@
-// These are the records of the state topic. Keys are text, and values JSON. ID is the target's topic id, so nothing that was
-// saved for a topic applies to a later one of that name.
+// These are the records of the state topic, _sluice_mirror, which holds everything that the copier and the mirror commands remember. Keys
+// are text, and values JSON. ID is the target's topic id, so nothing that was saved for a topic applies to a later topic of that name. MS
+// is wall-clock milliseconds.
 //
 //   pin/ID              {"cluster":TEXT,"topic":ID,"time":MS}      the source's ids, written before the first record is copied
 //   stop/ID/PARTITION   {"problem":NAME,"message":TEXT}
@@ -23,8 +24,8 @@
 //                        "records":N,"bytes":N,"groups_interval":MS,"topics_list":TEXT,"topics_exclude":TEXT,"groups_list":TEXT,
 //                        "groups_exclude":TEXT}
 //
-// Readers ignore unknown keys, members and trailing array items. Each function that reads takes NULL for a missing value, and returns false
-// for that and for one that it cannot read. All results live in the arena. Pure.
+// Readers ignore unknown keys, members and trailing array items. Each _read function takes NULL for a missing value, and returns false if
+// the value is missing or malformed. Each _write function returns the JSON text. All results live in the arena. Pure.
 #ifndef SLUICE_TOOLS_MIRROR_RECORDS_H
 #define SLUICE_TOOLS_MIRROR_RECORDS_H
 
@@ -36,17 +37,19 @@
 // What a copier saves regularly is out of date when it is this much overdue.
 enum { MIRROR_SILENCE_MS = 30000 };
 
-// "KIND/ID", or with `rest` "KIND/ID/REST".
+// Returns the key "KIND/ID", or with `rest` "KIND/ID/REST".
 const char *mirror_key(struct arena *a, const char *kind, const struct sl_uuid *id, const char *rest);
 
+// A pin ties a copy to the source's cluster and topic, so that a replaced source is noticed.
 struct mirror_pin {
-    const char *cluster;
+    const char *cluster;  // the source's cluster id; "" if it has none
     struct sl_uuid topic; // zero: the source has no topic ids
-    int64_t time_ms;
+    int64_t time_ms;      // when the pin was written
 };
 const char *mirror_pin_write(struct arena *a, const struct mirror_pin *pin);
 bool mirror_pin_read(struct arena *a, const char *value, struct mirror_pin *out);
 
+// The value of stop/: why the copier has stopped a partition.
 struct mirror_halt {
     enum mirror_problem problem;
     const char *message;
@@ -61,6 +64,7 @@ struct mirror_missed {
 const char *mirror_missed_write(struct arena *a, const struct mirror_missed *missed);
 bool mirror_missed_read(struct arena *a, const char *value, struct mirror_missed *out);
 
+// A group's committed offset in one partition, with its leader epoch.
 struct mirror_offset {
     int32_t partition, epoch;
     int64_t offset;
@@ -69,6 +73,7 @@ struct mirror_offset {
 const char *mirror_offsets_write(struct arena *a, const struct mirror_offset *v, uint32_t n);
 bool mirror_offsets_read(struct arena *a, const char *value, struct mirror_offset **out, uint32_t *n);
 
+// A topic's cut: for each partition, the offset at which the records that were copied before the promotion end.
 struct mirror_cut {
     bool promoted; // false while the promotion is under way
     int64_t *ends;
@@ -80,9 +85,10 @@ bool mirror_cut_read(struct arena *a, const char *value, struct mirror_cut *out)
 const char *mirror_copy_write(struct arena *a, const struct sl_uuid *id);
 bool mirror_copy_read(struct arena *a, const char *value, struct sl_uuid *out);
 
+// Settings of the source that would delete records sooner, and that the copy gets only after retention.delay.ms.
 struct mirror_held {
-    const char *settings;
-    int64_t time_ms;
+    const char *settings; // "KEY=VALUE KEY=VALUE"
+    int64_t time_ms;      // when the copier first saw these values
 };
 const char *mirror_held_write(struct arena *a, const struct mirror_held *held);
 bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *out);
@@ -90,11 +96,13 @@ bool mirror_held_read(struct arena *a, const char *value, struct mirror_held *ou
 const char *mirror_insync_write(struct arena *a, int16_t replicas);
 bool mirror_insync_read(struct arena *a, const char *value, int16_t *out);
 
+// A span maps records that a transfer (fetch-late or failback) has read in one cluster, the origin, to their offsets in the other.
 struct mirror_span {
-    int64_t from, until; // offsets of the origin, without `until`
-    int64_t at, count;   // its records have consecutive offsets at the destination
-    bool altered;        // they are not all the records of that range, or are tombstones for an empty one
-    // They are one batch of this producer, which may be stored at `at`, later, or not at all.
+    int64_t from, until; // the range at the origin; `until` is exclusive
+    int64_t at, count;   // first offset and number of its records at the destination
+    bool altered;        // records of the range were left out, or tombstones were added
+    // While pending, the records are one batch with the producer id, epoch and sequence below. The destination may have stored that batch
+    // at `at`, at a later offset, or not at all.
     bool pending;
     int16_t epoch;
     int32_t sequence;
@@ -103,10 +111,10 @@ struct mirror_span {
 const char *mirror_span_write(struct arena *a, const struct mirror_span *span);
 bool mirror_span_read(struct arena *a, const char *value, struct mirror_span *out);
 
-// The topic's name is in the key, and its sums are left to mirror_topic_sum.
+// The copier's report on one topic. The name is in the record's key. After reading, mirror_topic_sum computes the topic's totals.
 struct mirror_progress {
     struct sl_uuid id; // zero: the target has no such mirror topic
-    int64_t time_ms;
+    int64_t time_ms;   // when the report was made
     struct mirror_topic_status topic;
 };
 const char *mirror_progress_write(struct arena *a, const struct mirror_progress *progress);
@@ -114,7 +122,7 @@ bool mirror_progress_read(struct arena *a, const char *value, struct mirror_prog
 // Sets lag, lag_ms and missed from the partitions.
 void mirror_topic_sum(struct mirror_topic_status *t);
 
-// Without its name and topics. `running` is computed for `now_ms`.
+// The copier's report on the whole mirror: a status without its name and topics. The reader computes `running` for `now_ms`.
 const char *mirror_report_write(struct arena *a, const struct mirror_status *s, uint32_t interval_ms);
 bool mirror_report_read(struct arena *a, const char *value, int64_t now_ms, struct mirror_status *out);
 

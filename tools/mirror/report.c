@@ -1,4 +1,12 @@
-// This file turns the copier's memory into a status, and writes that to the state topic.
+// This file builds the copier's status from its topics and partitions, and has the fiber that writes this status to the state topic,
+// where `sluice mirror status`, a promotion and a later copier read it. Each round:
+// 1. looks up the owner of at most one open transaction that holds a partition back;
+// 2. loads the state topic, and merges each partition's halt (the reason why it has stopped) and its count of missed offsets with what
+//    other copiers have saved;
+// 3. writes a progress record for each topic and one for the mirror, and logs the problems that have changed;
+// 4. lets the partitions continue that waited for their skipped offsets to be saved.
+//
+// If the state topic cannot be read or written, the round is retried, and those partitions go on waiting.
 #include <inttypes.h>
 #include <stdio.h>
 
@@ -13,6 +21,7 @@
 enum { FAILING_REPORTS = 2, HELD_REPORTS = 6 };
 
 // ---- open transactions -----------------------------------------------------------------------------------------------
+// Whether one open transaction has held the partition back for long enough to be reported.
 static bool is_held(const struct mirror *m, const struct part *p)
 {
     return p->held_ms && p->seen_ms - p->held_ms >= (int64_t)HELD_REPORTS * m->s.cfg.report_ms;
@@ -31,8 +40,9 @@ static bool knows_transaction(const struct part *p)
     return p->topic->transaction.part == p && p->topic->transaction.offset == p->source_stable;
 }
 
-// A topic's message is about its first such partition. NULL: there is none, or no lookup is due. Ids that are missing are asked for
-// again, by the time of the partition's fetches: a source that has stopped responding would only delay the report.
+// Returns the topic's first held partition, which the topic's message is about, if a lookup of its transaction is due; otherwise NULL. A
+// lookup that did not find both ids is repeated. That interval is measured by the partition's fetches, because a lookup at a source that
+// has stopped responding would only delay the report.
 static const struct part *to_look_up(const struct mirror *m, const struct topic *t)
 {
     int32_t i = 0;
@@ -46,7 +56,8 @@ static const struct part *to_look_up(const struct mirror *m, const struct topic 
     return !knows_transaction(p) || again ? p : NULL;
 }
 
-// One is looked up in each round, so that the report is hardly delayed. Topics take turns, because some lookups may never succeed.
+// Looks up one transaction in each round, so that the report is hardly delayed. Topics take turns, because some lookups may never
+// succeed.
 static void name_transaction(struct mirror *m, struct arena *a)
 {
     const struct part *p = NULL;
@@ -71,6 +82,7 @@ static void name_transaction(struct mirror *m, struct arena *a)
 }
 
 // ---- the status ------------------------------------------------------------------------------------------------------
+// Sets the topic's problem and message, unless it has a problem that is at least as severe.
 static void worsen(struct mirror_topic_status *out, enum mirror_problem problem, const char *message,
                    struct arena *a)
 {
@@ -95,7 +107,7 @@ static struct mirror_partition_status status_of_part(struct mirror *m, const str
                                         .skipped_to = p->skipped_to,
                                         .following = p->step == PART_COPYING,
                                         .problem = p->missed > p->acknowledged ? MIRROR_MISSED : MIRROR_OK};
-    // An idle fetch returns only twice a second.
+    // An idle fetch returns only twice a second, which must not show as lag.
     if (s.following && !s.lag && behind_ms < MIRROR_FRESH_MS)
         s.lag_ms = 0;
     if (!s.problem && is_held(m, p)) {
@@ -200,7 +212,8 @@ void mirror_report_adopt(struct mirror *m, struct part *p, struct arena *a)
     mirror_part_reset(m, p);
 }
 
-// The flag stays until the state has the record, so a write that fails is repeated.
+// Adopts the saved halt, or adds the partition's own to `changes`. `halt_unsaved` stays set until the state has that record, so a write
+// that fails is repeated.
 static void exchange_halt(struct mirror *m, struct part *p, struct state_changes *changes)
 {
     struct arena *a = changes->arena;
@@ -214,7 +227,8 @@ static void exchange_halt(struct mirror *m, struct part *p, struct state_changes
 }
 
 // ---- missed offsets ---------------------------------------------------------------------------------------------------
-// Of two copiers only one may have met the deleted offsets, and their reports replace each other. So both take the higher count.
+// Merges the partition's count of missed offsets with the saved one, and reads how many were acknowledged. Of two copiers only one may
+// have met the deleted offsets, and their reports replace each other. So both take the higher count.
 static void exchange_missed(struct mirror *m, struct part *p, struct state_changes *changes)
 {
     struct arena *a = changes->arena;
@@ -257,7 +271,7 @@ static void report_topic(struct mirror *m, const struct mirror_topic_status *sta
     t->logged = status->problem;
 }
 
-// Partitions that waited for this report continue.
+// Resumes the partitions that waited for this report to save their `skipped_to`.
 static void reported(struct mirror *m, const struct mirror_topic_status *status)
 {
     const struct topic *t = topic_of(m, status);
@@ -270,7 +284,7 @@ static void reported(struct mirror *m, const struct mirror_topic_status *status)
     }
 }
 
-// Whether topics.c has work that should not wait for its next round.
+// Whether topics.c has work that should not wait for its next round: a log start to advance, or a promotion to notice.
 static bool needs_attention(struct mirror *m, const struct topic *t, struct arena *a)
 {
     struct mirror_cut cut;

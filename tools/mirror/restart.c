@@ -1,9 +1,14 @@
-// This file replaces a mirror topic by an empty one.
+// This file implements `sluice mirror restart`, which discards a copy so that the copier fills it again. It deletes the mirror topic,
+// creates an empty one with the same settings, and removes the old topic's records from the state topic. If the topic was promoted and
+// then deleted, only those records are removed, which lets the copier mirror it again.
+//
+// An ordinary topic is refused with -EINVAL, and stays as it is. If the creation fails after the deletion, the error is returned, and the
+// copier creates the missing topic with the source's settings.
 #include "engine/base/must.h"
 #include "tools/mirror/session_private.h"
 
-// The topic keeps its own settings, such as tiering. It gets one partition, since a new topic at the source may have fewer.
-// -ESRCH: there is no such topic.
+// Reads a mirror topic's id, and describes its replacement in `out`. That keeps the topic's own settings, such as tiering. It gets one
+// partition, since a new topic at the source may have fewer; the copier adds the rest. Returns -ESRCH if there is no such topic.
 static int describe(struct client *target, const char *name, struct arena *a, struct sl_uuid *id,
                     struct mirror_new_topic *out)
 {
@@ -45,7 +50,8 @@ static int drop_records(struct state *state, const struct sl_uuid *id, struct ar
     return mirror_state_write(state, &changes);
 }
 
-// Without its cut, the copier creates a deleted topic again.
+// Removes the records of a promoted topic that was deleted. Its record cut/, which marks the promotion, is what keeps the copier from
+// creating the topic again.
 static int forget_promotion(struct state *state, const char *topic, struct arena *a)
 {
     struct sl_uuid id;
@@ -58,7 +64,8 @@ static int forget_promotion(struct state *state, const char *topic, struct arena
     return drop_records(state, &id, a);
 }
 
-// It is created again at once, before a consumer's auto-creation can take the name. The copier may be even quicker.
+// The topic is created again at once, before a consumer's auto-creation can take the name. The copier may be even quicker, so -EEXIST
+// counts as success.
 static int restart(struct state *state, const char *topic, struct arena *a)
 {
     struct mirror_new_topic t;
@@ -73,7 +80,7 @@ static int restart(struct state *state, const char *topic, struct arena *a)
     if (rc && rc != -EEXIST)
         return rc;
     if (!mirror_state_load(state))
-        (void)drop_records(state, &id, a); // they apply to no topic any more, so a failure does no harm
+        (void)drop_records(state, &id, a); // the records apply to no topic now, so a failure does no harm
     return 0;
 }
 

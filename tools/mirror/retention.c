@@ -1,15 +1,20 @@
-// This file decides which of the source's settings would delete records from a copy, and warns of topics whose deletions need care.
+// This file keeps a mistaken change of retention at the source from deleting records in the copy at once. mirror_settings_hold takes the
+// setting changes that a copy is about to get, and takes out or replaces those that would remove records sooner: lower limits, and a
+// switch to compaction. topics.c applies those changes when retention.delay.ms has passed; a promotion only warns of them.
+//
+// mirror_topic_advice gives `sluice mirror plan` its warnings about short tombstone retention and about repartition topics. Nothing here
+// sends a request or can fail.
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "tools/mirror/session_private.h"
 
-// A plan does not know the link, so it assumes a slow one, and a copier that is restarted once.
+// A plan does not know the network's speed, so it assumes 10 MB/s, and one pause of the copier.
 enum { ASSUMED_BYTES_PER_MS = 10000, ASSUMED_PAUSE_MS = 600000 };
 
 static const char POLICY[] = "cleanup.policy";
 
-// With its policy, a lower value of each of these removes records sooner.
+// While cleanup.policy includes `policy`, a lower value of `key` removes records sooner.
 static const struct limit {
     const char *key, *policy;
 } LIMITS[] = {{"retention.ms", "delete"},
@@ -20,24 +25,26 @@ static const struct limit {
 struct holding {
     const struct catalog_topic *topic;
     struct arena *arena;
-    struct client_setting *v;
+    struct client_setting *v; // the changes that the target is to get
     uint32_t n;
-    const char *held;
+    const char *held; // the changes that are held back, as "KEY=VALUE KEY=VALUE"
 };
 
-// "": it is not known.
+// Returns a setting's value, or "" if it is not known.
 static const char *value_in(const config_list *settings, const char *key, struct arena *a)
 {
     const config_entry *v = mirror_find_setting(settings, key);
     return v ? arena_text(a, "%.*s", v->value.n, v->value.p) : "";
 }
 
+// Parses a limit. A negative or unknown value means no limit, and gives INT64_MAX.
 static int64_t amount(const char *value)
 {
     int64_t n = strtoll(value, NULL, 10);
     return n < 0 || !*value ? INT64_MAX : n;
 }
 
+// Returns the value that the target has now.
 static const char *current(const struct holding *h, const char *key)
 {
     return value_in(&h->topic->target_settings, key, h->arena);
@@ -51,13 +58,14 @@ static uint32_t index_of(const struct holding *h, const char *key)
     return i;
 }
 
+// Returns the value that the target would have after the changes.
 static const char *wanted(const struct holding *h, const char *key)
 {
     uint32_t i = index_of(h, key);
     return i < h->n ? h->v[i].value : current(h, key);
 }
 
-// The target gets, or keeps, `value` instead of the wanted one.
+// Holds back the wanted value of `key`: the target gets, or keeps, `value` instead.
 static void hold(struct holding *h, const char *key, const char *value)
 {
     uint32_t i = index_of(h, key);
@@ -91,7 +99,7 @@ const char *mirror_settings_hold(const struct mirror_config *cfg, const struct c
     for (const struct limit *l = LIMITS; l < LIMITS + SL_ARRAY_LEN(LIMITS); l++) {
         if (!strstr(wanted(&h, POLICY), l->policy) || mirror_list_has(cfg->settings_exclude, l->key))
             continue;
-        // While the policy changes to or from `delete`, one of the two keeps records of any age.
+        // While the policy changes to or from `delete`, one of the two policies keeps records of any age, so the limit is lifted.
         const char *kept = strstr(before, l->policy) && strstr(after, l->policy) ? current(&h, l->key) : "-1";
         if (amount(wanted(&h, l->key)) < amount(kept))
             hold(&h, l->key, kept);

@@ -1,4 +1,11 @@
-// This file sends AppendAt requests to the target's leaders, several at a time on each connection, and takes their responses.
+// This file sends the copier's batches to the target's leaders, and handles the responses. It uses AppendAt, which appends a batch only
+// if the log ends at the expected offset. A *load* is the batches for one partition; a *flight* is a request that awaits its response.
+//
+// Loads are grouped by leader, and split into requests of limited size, which are pipelined. An acknowledgement advances the partition's
+// `copied_end`. After a partition was reset, its second append waits until the first is acknowledged.
+//
+// Nothing is resent here. Any error, conflict or timeout fails the partition, which then reads the target's log end again (positions.c).
+// Loads and responses of a partition that was reset meanwhile are dropped.
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
@@ -12,15 +19,15 @@
 // full fetch response is sent as several requests.
 enum { TOPICS_AGAIN_MS = 1000, REQUESTS_PER_FETCH = 4 };
 
-// A request without its response.
+// A request that awaits its response.
 struct flight {
     struct mirror *m;
     struct ask ask;
     struct idle_limit limit;
     struct kp_append_at_response response;
-    uint64_t bytes;
+    uint64_t bytes; // of its batches
     uint32_t loads_n;
-    struct load loads[]; // without their batches
+    struct load loads[]; // their `batches` are valid only until the request is sent
 };
 
 static void take_partition(struct mirror *m, const struct load *l,
@@ -45,11 +52,12 @@ static void take_partition(struct mirror *m, const struct load *l,
         mirror_part_fail(m, p, "the target's log does not end where expected: its replicas may be behind");
     } else {
         mirror_part_refused(m, p, "appending to the target", r->error_code, r->error_message);
-        if (r->error_code == KERR_POLICY_VIOLATION) // it was promoted
+        if (r->error_code == KERR_POLICY_VIOLATION) // the topic was probably promoted
             mirror_wake(m, &m->topics_alarm, TOPICS_AGAIN_MS);
     }
 }
 
+// Called when a request has got its response, or has failed.
 static void landed(struct ask *ask)
 {
     struct flight *f = SL_CONTAINER_OF(ask, struct flight, ask);
@@ -116,14 +124,15 @@ static void board(struct flight *f, struct load *l, uint64_t most)
         l->probe.part->first_append = FIRST_FLYING;
 }
 
-// Above its high watermark the target may have records that were not compared, and that the source has lost since. The first append
-// then conflicts, but a second one behind it could fit by chance, and would join two histories.
+// Whether a load must wait for the response to its partition's first append. Above its high watermark the target may have records that
+// were not compared, and that the source has lost since. The first append then conflicts, but a second one behind it could fit by chance,
+// and would join two histories.
 static bool must_wait(const struct load *l)
 {
     return mirror_probe_valid(&l->probe) && l->probe.part->first_append == FIRST_FLYING;
 }
 
-// Sends one request. Returns how many of the loads are finished with it.
+// Sends at most one request. Returns how many of the loads are finished: sent completely, or dropped.
 static uint32_t send_some(struct mirror *m, struct link *link, int16_t version, struct load *loads,
                           uint32_t n, struct arena *a)
 {
@@ -152,6 +161,7 @@ static uint32_t send_some(struct mirror *m, struct link *link, int16_t version, 
     return done;
 }
 
+// Sends loads that all have the same leader.
 static void send_to(struct mirror *m, struct load *loads, uint32_t n, struct arena *a)
 {
     struct client *c = m->cluster[SIDE_TARGET].data;

@@ -1,4 +1,7 @@
-// This file opens and closes the clients of a session. See session_private.h.
+// This file opens and closes a session: the clients of the source and the target, and the in-memory copy of the state topic, which the
+// copier and each mirror command work with. It also turns a client's error into the session's, with the cluster's name in front.
+//
+// Opening makes no connection, and fails with -EINVAL if a list of brokers cannot be parsed. session_private.h has the interface.
 #include "tools/mirror/session_private.h"
 
 #include <errno.h>
@@ -14,6 +17,7 @@ int mirror_session_open(struct session *s, struct reactor *r, const struct mirro
     mirror_state_init(&s->state, s->target);
     if (!s->target)
         return MIRROR_FAIL(s, -EINVAL, "%s: %s", s->source ? "target" : "source", why);
+    // A timeout counts only the time without a received byte, so that a large response can cross a slow link.
     client_limit_idle_time(s->source);
     client_limit_idle_time(s->target);
     return 0;

@@ -1,9 +1,15 @@
-// This file maps offsets between the two logs of a promoted partition. See spans.h.
+// This file maps offsets between the two logs of a promoted partition. The logs agree up to the *cut*. Each *span* says which offsets a
+// range of later records got when it was copied from one cluster (the origin) to the other. spans.h has the interface.
+//
+// Spans are appended in order, and adjacent ones are merged to keep the state small. mirror_spans_translate uses the spans of both
+// directions to find where a group continues at the source after a failback. Where that is uncertain it chooses a lower offset, so a
+// group may read records again but skips none. Nothing here does I/O or can fail.
 #include "tools/mirror/spans.h"
 
 #include "engine/base/must.h"
 
-// A position within a span that has unused offsets is found by reading its records, so such a span stays short.
+// In a span that has offsets without a record, a group's position is found by reading the records. So merging limits such a span to this
+// many records.
 enum { SPARSE_RECORDS_MAX = 100000 };
 
 void mirror_spans_add(struct mirror_spans *s, struct mirror_span span, struct arena *a)
@@ -76,7 +82,7 @@ const struct mirror_span *mirror_spans_find(const struct mirror_spans *s, int64_
     return NULL;
 }
 
-// The destination's offset at which the copied records that end at `offset` begin.
+// If copied records lie directly below the destination's `offset`, returns the offset at which they begin; otherwise `offset`.
 static int64_t skip_back(const struct mirror_spans *s, int64_t offset)
 {
     for (uint32_t i = s->n; i-- && offset <= s->v[i].at + s->v[i].count;)
@@ -84,7 +90,8 @@ static int64_t skip_back(const struct mirror_spans *s, int64_t offset)
     return offset;
 }
 
-// Of `count` records that lie at the source between `from` and `until`, the group has read the first `read`.
+// Of `count` records that lie at the source between `from` and `until`, the group has read the first `read`. Lowers *unread to a bound
+// for the first unread record, and raises *read_end to a bound for the end of the records that were read.
 static void note_records(int64_t from, int64_t until, int64_t count, int64_t read, int64_t *unread,
                          int64_t *read_end)
 {
@@ -101,6 +108,7 @@ int64_t mirror_spans_translate(const struct mirror_spans both[MIRROR_DIRECTIONS]
     // The first late write that the group has seen in neither cluster, or else the source's end.
     int64_t unread = mirror_spans_skip(returned, SL_MAX(mirror_spans_position(fetched), group.source)),
             read_end = 0;
+    // Three kinds of records can lower that: those below the cut, the target's new records, and the late writes that were fetched.
     note_records(0, returned->cut, returned->cut, group.target, &unread, &read_end);
     for (uint32_t i = 0; i < returned->n; i++) {
         const struct mirror_span *s = &returned->v[i];
@@ -109,7 +117,7 @@ int64_t mirror_spans_translate(const struct mirror_spans both[MIRROR_DIRECTIONS]
     }
     for (uint32_t i = 0; i < fetched->n; i++) {
         const struct mirror_span *s = &fetched->v[i];
-        // Its range may begin and end with records that were copied back.
+        // The span's range at the source may begin and end with records that were copied back, and that it does not count.
         note_records(mirror_spans_skip(returned, s->from), skip_back(returned, s->until), s->count,
                      SL_MAX(group.target - s->at, INT64_C(0)), &unread, &read_end);
     }

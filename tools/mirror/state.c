@@ -1,4 +1,12 @@
-// This file reads and writes the state topic. See state_private.h.
+// This file keeps the mirror's state topic, _sluice_mirror, in a hash table, and writes changes to it. state_private.h has the interface.
+//
+// A load reads the topic's one partition from where the last load stopped. If the topic was recreated or truncated, the table is rebuilt
+// from offset 0. An ordinary write uses an idempotent producer, and changes the table only on success; after a failure the producer is
+// closed, and the next write opens a new one.
+//
+// A guarded write is a compare-and-set. It sends all changes as one batch with AppendAt, which succeeds only if the log ends where it was
+// read. If the log has grown, the writer loads the new records and tries again, unless one of them has changed the guard record: then
+// another process has made a guarded write, and the result is -ESTALE.
 #include "tools/mirror/state_private.h"
 
 #include <inttypes.h>
@@ -36,6 +44,7 @@ static void forget_all(struct state *s)
     s->next = 0;
 }
 
+// Applies one record to the table. A null or empty value deletes the key. A key that is empty or contains a NUL byte is ignored.
 static void apply(struct state *s, struct record_bytes key, struct record_bytes value, int64_t offset,
                   int64_t time_ms)
 {
@@ -195,7 +204,7 @@ int mirror_state_write(struct state *s, const struct state_changes *changes)
     if (!rc)
         rc = writer_flush(&s->writer);
     if (rc)
-        writer_close(&s->writer); // its sequence numbers are in doubt
+        writer_close(&s->writer); // it is not known which sequence numbers the broker has seen
     for (const struct state_change *c = changes->first; c && !rc; c = c->next)
         apply(s, bytes_of(c->key), bytes_of(c->value), -1, 0);
     fiber_unlock(&s->lock);
@@ -213,7 +222,7 @@ void mirror_state_guard(const struct state *s, const char *key, struct state_gua
     *out = (struct state_guard){key, hash_of(mirror_state_get(s, key))};
 }
 
-// Appends the changes only if the topic ends where it was read. -EAGAIN: it does not, or the outcome is not known.
+// Appends the changes only if the topic ends where it was read. Returns -EAGAIN if it does not, or if the outcome is not known.
 static int append(struct state *s, const struct state_changes *changes, struct kp_records records)
 {
     const struct client_topic *t = client_topic(s->client, MIRROR_STATE_TOPIC);
@@ -242,7 +251,8 @@ static int append(struct state *s, const struct state_changes *changes, struct k
     return 0;
 }
 
-// `written`: the hash of the guard's value among the changes, which shows whether an append without a response was stored.
+// Repeats the append until the guard record has changed. `written` is the hash of the value that these changes give the guard. It tells
+// this append, which may have been stored without a response, from another process's.
 static int append_guarded(struct state *s, const struct state_changes *changes, struct kp_records records,
                           struct state_guard *guard, uint64_t written)
 {

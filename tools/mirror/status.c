@@ -1,18 +1,26 @@
-// This file assembles the status of mirrors from the state topic. See status.h.
+// This file assembles the status of mirrors, for `sluice mirror status` and the console, from the reports that their copiers write to the
+// target's state topic. It never contacts the source. status.h has the interface.
+//
+// It loads the state topic and the target's metadata, and builds one status for each record mirror/NAME from that mirror's records
+// progress/. On request it adds the findings and the groups' positions, by the comparison of compare_private.h.
+//
+// Reports that are malformed, or about a topic that no longer exists, are skipped. If no copier has reported lately, a topic gets the
+// problem not_running. A target without the state topic has no mirrors; any other failed request fails the call.
 #include "tools/mirror/status.h"
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "tools/mirror/compare_private.h"
 
-// Two copiers take turns in reporting, and their clocks differ.
+// A topic's report is current if it is less than this much older than its mirror's. The margin is wide because two copiers may take turns
+// in reporting, and their clocks differ.
 enum { REPORTS_APART_MS = 60000 };
 
 struct reading {
-    struct session s; // without a source
+    struct session s; // has no client of the source
     struct kp_metadata_response metadata;
     struct arena *arena;
-    int64_t now_ms;
+    int64_t now_ms; // on the wall clock
 };
 
 const char *mirror_topic_state(const struct mirror_topic_status *t)
@@ -35,7 +43,7 @@ static uint32_t count(const struct state *s, const char *prefix)
     return n;
 }
 
-// The lag in time goes on growing while nobody reports.
+// Marks a topic that no copier reports any more. Its lag in time goes on growing.
 static void age(struct reading *r, struct mirror_progress *p)
 {
     struct mirror_topic_status *t = &p->topic;
@@ -52,7 +60,7 @@ static void age(struct reading *r, struct mirror_progress *p)
                    (long long)(silence / 1000));
 }
 
-// False: the record is about a topic that no longer exists.
+// Reads one topic's report. Returns false if it is malformed, or is about a topic that no longer exists.
 static bool read_topic(struct reading *r, const struct mirror_status *s, const char *name, const char *value,
                        struct mirror_topic_status *out)
 {
@@ -64,6 +72,7 @@ static bool read_topic(struct reading *r, const struct mirror_status *s, const c
     bool current = s->reported_ms - p.time_ms < REPORTS_APART_MS;
     if (sl_uuid_is_zero(&p.id) ? !current : !there || !sl_uuid_eq(&there->topic_id, &p.id))
         return false;
+    // The topic may have been promoted since the copier's last report.
     if (!p.topic.promoted &&
         mirror_cut_read(r->arena, mirror_state_get(&r->s.state, mirror_key(r->arena, "cut", &p.id, NULL)),
                         &cut) &&
@@ -107,6 +116,7 @@ static void compare(struct reading *r, struct mirror_status *s, bool ask_groups)
             *next++ = g->offsets[i].at;
 }
 
+// How much is read: only the reports, also the findings, or also the groups' offsets on the target.
 enum depth { REPORTS, FINDINGS, GROUPS };
 
 static int read_all(struct client *target, enum depth depth, struct arena *a, struct mirror_status **out,

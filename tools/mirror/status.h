@@ -31,15 +31,15 @@ const char *mirror_problem_name(enum mirror_problem p); // "ok" for MIRROR_OK
 struct mirror_partition_status {
     int64_t source_end; // the source's high watermark; -1: not known
     int64_t copied_end; // the target's committed end; -1: not known
-    int64_t lag;        // offsets between the two, without those that the source has deleted
+    int64_t lag;        // offsets between those two ends, without any that the source has deleted
     int64_t lag_ms;     // everything that the source had this long ago is copied
     int64_t missed;     // offsets that the source deleted before they were copied
-    int64_t
-        skipped_to; // the offset at which copying began, or continued after the last of those; -1: it has not begun
-    bool following; // the copier has checked it against the source's leader, and is fetching
+    // The offset at which copying began, or continued after the last missed offsets. -1: it has not begun.
+    int64_t skipped_to;
+    bool following; // the copier has compared the partition with the source, and is fetching
     enum mirror_problem problem;
     int64_t source_stable; // the source's last stable offset, up to which it can be copied
-    int64_t seen_ms;       // when the source showed that and its end, in ms of the epoch; 0: never
+    int64_t seen_ms;       // when the source showed that offset and its end, in wall-clock ms; 0: never
 };
 
 struct mirror_topic_status {
@@ -49,13 +49,13 @@ struct mirror_topic_status {
     int64_t lag_ms;              // the largest of its partitions
     int64_t late;                // offsets that the source has gained since the promotion
     enum mirror_problem problem; // the most severe of the topic and its partitions
-    const char
-        *message; // that problem and its remedy, for a person; "" without one. It may quote users' text
+    // That problem and its remedy, for the operator; "" without a problem. It may quote users' text.
+    const char *message;
     struct mirror_partition_status *partitions;
     int32_t partitions_n;
 };
 
-// "promoted", "stopped", "copying", or "waiting" while a partition is not being fetched. Pure.
+// Returns "promoted", "stopped", "copying", or "waiting" while a partition is not being fetched. Pure.
 const char *mirror_topic_state(const struct mirror_topic_status *t);
 // False for a topic that has no copy, as when its name is taken. Its lag is not known, and 0 would look like a complete copy. Pure.
 static inline bool mirror_topic_has_lag(const struct mirror_topic_status *t)
@@ -65,18 +65,18 @@ static inline bool mirror_topic_has_lag(const struct mirror_topic_status *t)
 
 struct mirror_status {
     const char *name;
-    const char *source;                 // its bootstrap servers
-    int64_t reported_ms;                // when a copier last reported, in ms of the epoch
+    const char *source;                 // the source's bootstrap servers
+    int64_t reported_ms;                // when a copier last reported, in wall-clock ms
     int64_t groups_ms;                  // when it last saved all groups' offsets; 0: never
-    bool running;                       // that report is recent
-    bool source_up, target_up;          // its last requests for metadata succeeded
+    bool running;                       // the last report is recent
+    bool source_up, target_up;          // the copier's last Metadata requests succeeded
     const char *error;                  // a failure that is not of one topic; "" without one
     uint64_t records, bytes;            // copied since that copier started
     struct mirror_topic_status *topics; // by name
     uint32_t topics_n;
-    // Of the copier's configuration, so that its report can be judged without its file. NULL or 0: not set, or not reported.
+    // These are from the copier's configuration, so that its report can be checked without its file. NULL or 0: not set, or not reported.
     const char *topics_list, *topics_exclude, *groups_list, *groups_exclude;
-    uint32_t interval_ms, groups_interval_ms;
+    uint32_t interval_ms, groups_interval_ms; // between two reports, and between two saves of the groups
     // Set by mirror_status_compare.
     const struct mirror_finding *findings;
     struct mirror_group_position *positions; // by group, topic and partition
@@ -86,8 +86,8 @@ struct mirror_status {
 // Fiber. Reads the status of all mirrors, sorted by name, into `a`. It needs Read on MIRROR_STATE_TOPIC, and lists the topics that the
 // client may describe. A cluster without that topic has no mirrors. 0, or -errno with client_error.
 int mirror_status_read(struct client *target, struct arena *a, struct mirror_status **out, uint32_t *n);
-// Fiber. The same, with the findings and the groups' saved offsets. `ask_groups`: also with their offsets on the target, which needs
-// Describe on them.
+// Fiber. As mirror_status_read, but adds the findings and the groups' saved offsets. With `ask_groups` it also reads the groups' offsets
+// on the target, which needs Describe on those groups.
 int mirror_status_compare(struct client *target, bool ask_groups, struct arena *a, struct mirror_status **out,
                           uint32_t *n);
 

@@ -1,5 +1,14 @@
-// This file makes the target's topics follow the source's: it creates them, adds partitions, and copies settings. It never deletes a
-// topic, and never adopts one. After a promotion it watches the source's end.
+// This file is the copier's fiber that makes the target's topics follow the source's. Each round reads both clusters' topics and the
+// state topic, and then handles each selected topic:
+// - Missing on the target: it is created as a mirror topic.
+// - A mirror topic: its source's ids are saved (the *pin*), partitions and settings follow the source, and the topic is activated, so
+//   that the other fibers copy it. Settings that delete records sooner wait for retention.delay.ms.
+// - Promoted: it is no longer copied, but the source's ends are read to count late writes.
+// - Another topic of that name on the target: it is reported as name_taken, and not changed.
+//
+// Finally the round moves log starts, past the *fillers* (markers for unused offsets) with which a copy begins, or as topics.purge asks.
+// No topic is ever deleted. A failure in one topic becomes that topic's problem in the status, and is retried; the other topics go on. If
+// the catalog or the state cannot be read, the whole round is retried.
 #include <inttypes.h>
 
 #include "engine/base/canary.h"
@@ -9,9 +18,12 @@
 #include "engine/client/parts.h"
 #include "tools/mirror/copier_private.h"
 
+// The next round begins within CHANGED_MS after a topic was created or grown, and within FAILED_MS after a topic's failure.
+// DELETE_RETENTION_MS is assumed until the source shows its own value.
 enum { CHANGED_MS = 100, FAILED_MS = 5000, DELETE_RETENTION_MS = 86400000 };
 
 // ---- in memory -------------------------------------------------------------------------------------------------------
+// Finds a topic, or adds it.
 static struct topic *topic_named(struct mirror *m, const char *name)
 {
     struct topic *t;
@@ -27,6 +39,7 @@ static struct topic *topic_named(struct mirror *m, const char *name)
     return t;
 }
 
+// Stops copying a topic, and forgets its partitions' problems.
 static void deactivate(struct mirror *m, struct topic *t)
 {
     for (int32_t i = 0; i < t->parts_n; i++) {
@@ -39,7 +52,8 @@ static void deactivate(struct mirror *m, struct topic *t)
     mirror_trouble_set(&t->of_source, MIRROR_OK, NULL);
 }
 
-// `id` NULL: the target has no topic of this mirror by that name.
+// Binds `t` to the target's topic `id`, and deactivates it if that is a change. `id` is NULL if the target has no topic of this mirror by
+// that name.
 static void bind_topic(struct mirror *m, struct topic *t, const struct sl_uuid *id)
 {
     const struct sl_uuid none = {0};
@@ -52,7 +66,7 @@ static void bind_topic(struct mirror *m, struct topic *t, const struct sl_uuid *
     t->late = 0;
 }
 
-// What an earlier copier has reported. Its times are taken as early as they can have been.
+// Restores a partition from the last report of an earlier copier, if there is one. When it last caught up is estimated on the early side.
 static void recall(struct mirror *m, struct part *p, const struct mirror_progress *progress, struct arena *a)
 {
     p->caught_up_ms = p->topic->pin.time_ms;
@@ -69,6 +83,7 @@ static void recall(struct mirror *m, struct part *p, const struct mirror_progres
     mirror_report_adopt(m, p, a);
 }
 
+// Adds partitions to the topic in memory until it has `count`.
 static void grow(struct mirror *m, struct topic *t, int32_t count, struct arena *a)
 {
     struct mirror_progress progress;
@@ -132,7 +147,7 @@ void mirror_topics_free(struct mirror *m)
 }
 
 // ---- one topic -------------------------------------------------------------------------------------------------------
-// These return the topic's problem, and leave its message in the session's error.
+// The functions below that return an enum mirror_problem leave its message in the session's error.
 static enum mirror_problem failing_if(int rc)
 {
     return rc ? MIRROR_FAILING : MIRROR_OK;
@@ -175,7 +190,7 @@ static void note_compaction(struct topic *t, const struct catalog_topic *c, stru
             SL_MAX(strtoll(arena_text(a, "%.*s", ms->value.n, ms->value.p), NULL, 10), (long long)0);
 }
 
-// `value` NULL deletes the key.
+// Writes one record to the state topic. A NULL `value` deletes the key.
 static int save(struct mirror *m, const char *key, const char *value, struct arena *a)
 {
     struct state_changes changes = {.arena = a};
@@ -183,7 +198,8 @@ static int save(struct mirror *m, const char *key, const char *value, struct are
     return mirror_of_target(&m->s, mirror_state_write(&m->s.state, &changes));
 }
 
-// Sets how much longer these settings (NULL: none) are held back. Other values wait for the whole delay again.
+// Sets *left_ms to how much longer `settings` (NULL: none) are held back, and saves when the delay began. If the values change, the delay
+// begins again.
 static int time_held(struct mirror *m, const struct catalog_topic *c, const char *settings, struct arena *a,
                      int64_t *left_ms)
 {
@@ -200,6 +216,7 @@ static int time_held(struct mirror *m, const struct catalog_topic *c, const char
     return save(m, key, mirror_held_write(a, &held), a);
 }
 
+// Copies the source's settings to the target, except those that would delete records sooner and whose delay has not passed.
 static enum mirror_problem follow_settings(struct mirror *m, const struct catalog_topic *c, struct arena *a)
 {
     struct client_setting *settings;
@@ -233,8 +250,8 @@ static enum mirror_problem follow_settings(struct mirror *m, const struct catalo
     return MIRROR_SETTINGS;
 }
 
-// The setting is only recorded for the promotion. On the copy it would stall the mirror whenever the target lacks a replica.
-// After a failure the next search for topics records it.
+// Saves the source's min.insync.replicas for the promotion. It is not set on the copy, where it would stall the mirror whenever the
+// target lacks a replica. A failed write is repeated in the next round.
 static void record_min_insync(struct mirror *m, const struct catalog_topic *c, struct arena *a)
 {
     int16_t n = client_min_insync_of(&c->source_settings, client_replicas_of(c->source));
@@ -267,12 +284,13 @@ static int write_pin(struct mirror *m, const struct catalog *all, const struct c
     return save(m, mirror_key(a, "pin", &c->target->topic_id, NULL), mirror_pin_write(a, pin), a);
 }
 
-// By this record a promotion is found after its topic was deleted.
+// Saves the id of the topic's copy under its name, so that a promotion can be found after the topic was deleted.
 static int remember(struct mirror *m, const char *name, const struct sl_uuid *id, struct arena *a)
 {
     return save(m, arena_text(a, "copy/%s", name), mirror_copy_write(a, id), a);
 }
 
+// Pins and activates a mirror topic. If the source's topic is gone or replaced, positions.c reports that, and nothing is copied.
 static enum mirror_problem follow(struct mirror *m, struct topic *t, const struct catalog *all,
                                   const struct catalog_topic *c, struct arena *a)
 {
@@ -296,6 +314,7 @@ static enum mirror_problem follow(struct mirror *m, struct topic *t, const struc
     return problem;
 }
 
+// Stops copying a promoted topic, and counts the offsets that the source has gained since the promotion.
 static enum mirror_problem watch(struct mirror *m, struct topic *t, const struct catalog *all,
                                  const struct catalog_topic *c, const struct mirror_promotion *promotion,
                                  struct arena *a)
@@ -326,6 +345,7 @@ static enum mirror_problem watch(struct mirror *m, struct topic *t, const struct
     return MIRROR_OK;
 }
 
+// Handles one topic, by the cases at the top of this file.
 static enum mirror_problem reconcile(struct mirror *m, const struct catalog *all,
                                      const struct catalog_topic *c, struct topic *t, struct arena *a)
 {
@@ -358,8 +378,9 @@ static enum mirror_problem reconcile(struct mirror *m, const struct catalog *all
 }
 
 // ---- all of them -----------------------------------------------------------------------------------------------------
-// A copier that found the log empty may have been overtaken, by another one or by appends that were under way. Then the copy has not
-// begun at `until`, and the offsets between its records and that one are missed. *trim: there are only fillers below `until`.
+// Sets *trim if the copy has only fillers below `until`, where it seems to have begun. There can be records: a copier that found the log
+// empty may have been overtaken, by another copier or by appends that were under way. Then nothing is trimmed, and the offsets between
+// those records and `until` count as missed.
 static int check_beginning(struct mirror *m, struct part *p, int64_t until, bool *trim)
 {
     const struct mirror_range range = {.topic = p->topic->name,
@@ -378,10 +399,11 @@ static int check_beginning(struct mirror *m, struct part *p, int64_t until, bool
     return rc;
 }
 
-// A copy that began above offset 0 begins with fillers. Later deletions at the source may be mistakes, and are copied only on request.
+// Advances the target's log starts with DeleteRecords. A copy that began above offset 0 begins with fillers, which are removed. Later
+// deletions at the source may be mistakes, and are copied only for the topics in topics.purge.
 static int move_starts(struct mirror *m, struct arena *a)
 {
-    const char *failure = NULL; // does not hold the other partitions back
+    const char *failure = NULL; // one partition's failure does not hold the others back
     for (struct topic *t = m->topics; t; t = t->hh.next) {
         struct client_part *starts = must_array(a, (size_t)t->parts_n, sizeof(*starts));
         uint32_t n = 0;
@@ -400,7 +422,7 @@ static int move_starts(struct mirror *m, struct arena *a)
         if (n && mirror_of_target(&m->s, client_delete_records(m->s.target, starts, n)))
             return -EAGAIN;
         for (uint32_t i = 0; i < n; i++) {
-            // A topic that is only compacted refuses, and has no use for a log start.
+            // A topic that is only compacted refuses DeleteRecords, and has no use for a log start.
             struct part *p = t->parts[starts[i].partition];
             int16_t error = starts[i].error;
             if (!kerr_retriable(error))
@@ -415,6 +437,7 @@ static int move_starts(struct mirror *m, struct arena *a)
     return failure ? MIRROR_FAIL(&m->s, -EAGAIN, "%s", failure) : 0;
 }
 
+// Loads the state topic, and creates it if it is missing.
 static int load_state(struct mirror *m)
 {
     int rc = mirror_state_load(&m->s.state);
@@ -427,7 +450,8 @@ static int load_state(struct mirror *m)
     return mirror_of_target(&m->s, rc);
 }
 
-// Nothing is written before the addresses are checked. A source that is down is not the target, and the status must tell of it.
+// Checks that the addresses are neither swapped nor the same, before anything is written. If only the source is down, it cannot be the
+// target; so the state is loaded anyway, which lets the status report that failure.
 static int begin(struct mirror *m, struct arena *a)
 {
     struct catalog all;
@@ -437,7 +461,8 @@ static int begin(struct mirror *m, struct arena *a)
     return rc == -EXDEV || !m->s.target_checked ? rc : load_state(m);
 }
 
-// The state is read after the catalog, because a promotion writes its record before it removes the setting.
+// One round. The state is read after the catalog, because a promotion writes its record before it removes the setting sluice.mirror. So a
+// promoted topic is never taken for a foreign one.
 static int follow_topics(struct mirror *m, struct arena *a)
 {
     struct catalog all;

@@ -1,4 +1,8 @@
-// This file names the open transaction that holds a partition of the source back. See session_private.h.
+// This file names the open transaction that holds a partition of the source back, for messages to the operator. The copier reads with
+// read_committed, so it cannot pass such a transaction.
+//
+// DescribeProducers at the leader gives the producer id, and ListTransactions at each broker in turn gives the transactional id. If a
+// request fails it is not retried, and the message just lacks those ids.
 #include <inttypes.h>
 
 #include "tools/mirror/session_private.h"
@@ -8,7 +12,7 @@
 #include "proto/gen/list_transactions_request.h"
 #include "proto/gen/list_transactions_response.h"
 
-// -1: not known.
+// Returns the id of the producer whose open transaction begins at or before p->offset, or -1 if that is not known.
 static int64_t find_producer(struct client *source, const struct client_part *p, struct arena *a)
 {
     int32_t index = p->partition;

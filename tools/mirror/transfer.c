@@ -1,4 +1,16 @@
-// This file fetches late writes, and goes back to the source. See transfer_private.h.
+// This file drives `sluice mirror fetch-late` and `failback`. Both copy the records that promoted topics have gained in one cluster (the
+// origin) to the other. The logs agree up to the *cut*, and saved *spans* say which later records were copied (transfer_private.h). An
+// attempt reads everything afresh:
+// 1. Choose the promoted partitions, and load their spans.
+// 2. Check that both logs still reach the saved offsets, and agree just below the cut.
+// 3. Look for the batches that an interrupted command has left pending, check compacted topics for conflicting keys, and resend the
+//    pending batches that were not found.
+// 4. Copy the records (transfer_batches.c).
+// 5. Require that nothing is left, and that the origin has been quiet. A failback then commits the groups' offsets at the source.
+//
+// Transient errors, and an origin that is still written to, cause another attempt until the time to wait is over. A topic that was
+// truncated or recreated ends the command with -EINVAL, and conflicts that the operator has not resolved with -ECANCELED. What was copied
+// stays, and the next command continues after it.
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -25,6 +37,7 @@ void mirror_transfer_warn(struct transfer *x, const char *fmt, ...)
 }
 
 // ---- partitions ------------------------------------------------------------------------------------------------------
+// Finds a topic's entry in the result, or adds it.
 static struct mirror_copied *result_of(struct transfer *x, const char *topic)
 {
     struct mirror_copied **at = &x->copied;
@@ -43,6 +56,7 @@ static bool is_compacted(const config_list *settings)
     return policy && memmem(policy->value.p, (size_t)policy->value.n, "compact", strlen("compact"));
 }
 
+// Adds a pair for each partition of the origin's topic. If the destination has fewer partitions, it creates the missing ones.
 static int add_pairs(struct transfer *x, const struct catalog_topic *t,
                      const struct mirror_promotion *promotion)
 {
@@ -75,6 +89,7 @@ static int add_pairs(struct transfer *x, const struct catalog_topic *t,
     return 0;
 }
 
+// Adds a topic's partitions if it is promoted. Other topics are left out with a warning. It fails if the cut no longer applies.
 static int choose(struct transfer *x, const struct catalog *all, const struct catalog_topic *t)
 {
     struct session *s = &x->s;
@@ -109,6 +124,7 @@ static int choose(struct transfer *x, const struct catalog *all, const struct ca
     return add_pairs(x, t, &promotion);
 }
 
+// Fails if one of the command's patterns matches no chosen topic.
 static int check_patterns(struct transfer *x)
 {
     const char *list = x->how->topics ? x->how->topics : "*", *begin, *end;
@@ -162,6 +178,7 @@ static int list_offsets(struct transfer *x, enum mirror_direction d, int64_t tim
     return mirror_of_origin(x, d, rc);
 }
 
+// Reads the offsets and leaders of the cluster that direction `d` reads. Fails if a log ends before what was copied from it or to it.
 static int read_logs(struct transfer *x, enum mirror_direction d)
 {
     struct client_part *starts, *stable, *ends;
@@ -188,18 +205,19 @@ static int read_logs(struct transfer *x, enum mirror_direction d)
     return rc;
 }
 
-// The hashes of the records just below each cut; 0: there is none at that offset.
+// The comparison of the records just below each cut.
 struct tails {
     struct reader reader;
     const struct pair *pairs;
-    uint64_t (*hashes)[COMPARED_OFFSETS];
-    const struct pair *differs;
+    uint64_t (*hashes)[COMPARED_OFFSETS]; // by pair, and by offset modulo COMPARED_OFFSETS; 0: no record seen
+    const struct pair *differs;           // a partition whose logs differ; NULL: none
 };
 
 static bool compare_record(void *arg, const struct reader_record *r)
 {
     struct tails *t = arg;
     ptrdiff_t i = r->part - t->reader.parts;
+    // A made-up batch header makes the hash use the record's absolute timestamp.
     const struct batch_info stamped = {.attributes = BATCH_ATTR_LOG_APPEND_TIME,
                                        .max_timestamp = r->timestamp};
     uint64_t *seen = &t->hashes[i][r->offset % COMPARED_OFFSETS], hash = mirror_record_hash(&stamped, &r->r);
@@ -209,7 +227,8 @@ static bool compare_record(void *arg, const struct reader_record *r)
     return true;
 }
 
-// A source that comes back after a forced promotion may have lost its end, and given those offsets to other records.
+// Fails if the two logs differ just below a cut. A source that comes back after a forced promotion may have lost its end, and given those
+// offsets to other records.
 static int compare_tails(struct transfer *x)
 {
     struct tails t = {.pairs = x->pairs, .hashes = must_array(&x->arena, x->pairs_n, sizeof(*t.hashes))};
@@ -240,7 +259,8 @@ static int compare_tails(struct transfer *x)
 }
 
 // ---- keys ------------------------------------------------------------------------------------------------------------
-// A batch that the other direction has left pending is sent only if it overwrites nothing: this command's choice is not for it.
+// Resends a batch that the opposite command has left pending, but only if no key conflicts: this command's --conflicts option does not
+// apply to that direction.
 static int resend_opposite(struct transfer *x, struct pair *p)
 {
     enum mirror_direction d = mirror_opposite(x->direction);
@@ -254,7 +274,7 @@ static int resend_opposite(struct transfer *x, struct pair *p)
     return rc ? rc : mirror_transfer_resend(x, p, d);
 }
 
-// All partitions are judged before any is written to.
+// Checks all partitions for conflicting keys before the copy begins, and asks the caller to confirm the conflicts.
 static int judge_keys(struct transfer *x)
 {
     struct conflicts found = {0};
@@ -263,7 +283,7 @@ static int judge_keys(struct transfer *x)
         rc = mirror_keys_judge(x, &x->pairs[i], x->direction, &found);
     if (rc || !conflicts_count(&found))
         return rc;
-    // The target may never have had them, and their tombstones would remove the only copy.
+    // The target may never have had these keys, and tombstones for them would remove their only copy.
     if (x->how->conflicts == CONFLICTS_SOURCE && found.of[CONFLICT_PERHAPS_NEW].count)
         return MIRROR_FAIL(&x->s, -ECANCELED,
                            "--conflicts source would delete %" PRIu64
@@ -277,7 +297,8 @@ static int judge_keys(struct transfer *x)
 }
 
 // ---- attempts --------------------------------------------------------------------------------------------------------
-static int survey(struct transfer *x)
+// Steps 1 to 3.
+static int prepare(struct transfer *x)
 {
     int rc = choose_all(x);
     for (enum mirror_direction d = MIRROR_FETCHED; d < MIRROR_DIRECTIONS && !rc; d++)
@@ -285,7 +306,7 @@ static int survey(struct transfer *x)
     if (!rc && !x->surveyed)
         rc = compare_tails(x);
     x->surveyed |= !rc;
-    // The other direction's batches too, or they would be taken for new records.
+    // The opposite direction's pending batches are searched for too, or their records would be taken for new ones.
     for (uint32_t i = 0; i < x->pairs_n && !rc; i++)
         for (enum mirror_direction d = MIRROR_FETCHED; d < MIRROR_DIRECTIONS && !rc; d++)
             if (mirror_spans_pending(&x->pairs[i].spans[d]))
@@ -306,6 +327,7 @@ static int survey(struct transfer *x)
     return rc;
 }
 
+// Returns -EBUSY if the origin has records that are not copied: new ones, or those of an open transaction.
 static int check_complete(struct transfer *x)
 {
     enum mirror_direction d = x->direction;
@@ -327,14 +349,14 @@ static int check_complete(struct transfer *x)
 static int attempt(struct transfer *x)
 {
     x->pairs_n = 0;
-    int rc = survey(x);
-    uint64_t surveyed_ns = reactor_now(x->s.r);
+    int rc = prepare(x);
+    uint64_t prepared_ns = reactor_now(x->s.r);
     if (!rc)
         rc = mirror_transfer_records(x);
     for (uint32_t i = 0; i < x->pairs_n; i++)
         mirror_keys_free(x, &x->pairs[i]);
     if (x->advanced || !x->quiet_ns)
-        x->quiet_ns = surveyed_ns;
+        x->quiet_ns = prepared_ns;
     if (!rc)
         rc = check_complete(x);
     if (!rc && reactor_now(x->s.r) < x->quiet_ns + x->how->quiet_ms * MS)
@@ -346,7 +368,8 @@ static int attempt(struct transfer *x)
     return rc ? rc : check_complete(x);
 }
 
-// The first copy may take hours, so the time to wait begins after it, and again when a failure interrupts a copy that advances.
+// Repeats the attempt. The first copy may take hours, so the time to wait begins after the first attempt, and again when a failure
+// interrupts a copy that advances. -ERANGE, for records that the origin has deleted meanwhile, is retried too.
 static int repeat(struct transfer *x)
 {
     char noted[MIRROR_ERROR_MAX] = "";

@@ -1,7 +1,15 @@
-// This file copies a transfer's records with Produce, which any Kafka cluster takes, also beside other producers.
+// This file copies the records for `sluice mirror fetch-late` and `failback`, from one cluster (the origin) to the other (the
+// destination). It uses Produce, which any Kafka cluster takes, also beside other producers. Progress is saved in the state topic as
+// *spans*, which map ranges of the origin's offsets to the destination's. A round handles one batch for each of up to 32 partitions:
+// 1. Read committed records, and leave out those that came from the destination or that transfer_keys.c rejects.
+// 2. Save each batch's span as *pending*, with the producer id and sequence that the batch will have.
+// 3. Produce the batches, with acks=all.
+// 4. Save the spans as confirmed, with the offsets that the batches got.
 //
-// A batch is saved as a pending span, with its producer id and sequence, before it is sent. Whoever finds such a span looks for the batch
-// in the destination's log. If it is not there, it may still be under way, so it is sent again under the same id and sequence.
+// A batch of several records that is refused as too large is built again at half the size. After any other failure the span stays
+// pending. The next attempt or command looks for its batch in the destination's log. If the batch is not there, it may still be under
+// way, so it is sent again under the same id and sequence, by which the broker drops a duplicate. If another command saves spans at the
+// same time, this one fails with -ESTALE.
 #include <inttypes.h>
 
 #include "engine/base/kerr.h"
@@ -19,14 +27,14 @@ enum { ROUND_PARTITIONS = 32, BATCH_BYTES = 900 << 10, PRODUCE_BY_NAME_BELOW = 1
 struct outgoing {
     struct pair *pair;
     struct batch_builder builder;
-    size_t bytes_max;
-    uint8_t codec;     // of the origin's batches, which its consumers can read
-    bool altered;      // as of a span
-    size_t tombstones; // it has only so many of the pair's last `doomed` keys
+    size_t bytes_max;  // size limit before compression; the first record may exceed it
+    uint8_t codec;     // that of the origin's batches, which the topic's consumers can read
+    bool altered;      // records were left out, or the batch consists of tombstones
+    size_t tombstones; // if not 0, the batch deletes this many keys from the end of `doomed`
     bool sent;
-    int16_t error;
+    int16_t error; // Kafka's error; REQUEST_TIMED_OUT until a usable response arrives
     struct kp_str message;
-    int64_t stored_at;
+    int64_t stored_at; // the base offset at the destination
 };
 
 struct round {
@@ -35,11 +43,11 @@ struct round {
     struct arena arena;
     struct compress_ctx pack;
     struct outgoing batches[ROUND_PARTITIONS];
-    struct reader_part ranges[ROUND_PARTITIONS];
+    struct reader_part ranges[ROUND_PARTITIONS]; // the origin's offsets, for the batch with the same index
     uint32_t n;
-    struct record_header *headers;
+    struct record_header *headers; // a buffer for one record's headers
     size_t headers_cap;
-    int rc; // of building
+    int rc; // the error, if any, of building the batches
 };
 
 static void round_add(struct round *r, struct pair *p, int64_t from, int64_t until, size_t bytes_max)
@@ -59,7 +67,8 @@ static void round_free(struct round *r)
     free(r->headers);
 }
 
-// Since the last save a span was added, changed, dropped, or merged into the one before it.
+// Saves each partition's last span, and deletes the record after it. That covers all changes since the last save: a span was added,
+// changed, dropped, or merged into the previous one.
 static int save(struct round *r)
 {
     struct state_changes changes = {.arena = &r->arena};
@@ -99,7 +108,7 @@ static bool take_record(void *arg, const struct reader_record *record)
     struct record_header header;
     size_t n = 0;
     if (mirror_spans_skip(&o->pair->spans[mirror_opposite(r->direction)], record->offset) > record->offset)
-        return true; // it came from the destination
+        return true; // the record came from the destination
     int admitted = mirror_keys_admit(r->x, o->pair, record);
     if (admitted <= 0) {
         o->altered = true;
@@ -121,7 +130,7 @@ static bool take_record(void *arg, const struct reader_record *record)
     return !r->rc;
 }
 
-// Fills the batches, and ends each range where its batch is full. -ERANGE: the origin has deleted records meanwhile.
+// Fills the batches, and ends each range where its batch is full. Returns -ERANGE if the origin has deleted records meanwhile.
 static int collect(struct round *r)
 {
     struct reader reader = {.client = mirror_origin(r->x, r->direction),
@@ -138,6 +147,7 @@ static int collect(struct round *r)
 }
 
 // ---- writing ---------------------------------------------------------------------------------------------------------
+// Encodes a batch with the producer id and sequence of its pending span.
 static struct kp_records seal(struct round *r, struct outgoing *o)
 {
     const struct mirror_span *span = mirror_spans_pending(&o->pair->spans[r->direction]);
@@ -162,7 +172,8 @@ static void take_response(struct round *r, struct kp_str topic,
     for (struct outgoing *o = r->batches; o < r->batches + r->n; o++) {
         if (o->pair->index != p->index || !kp_str_eq(topic, kp_str_of(o->pair->topic)))
             continue;
-        // Without its offset a batch stays pending, and is looked for in the log.
+        // If the response does not give the batch's offset, as for a duplicate, the span stays pending, and the batch is looked for in
+        // the log.
         if (p->error_code ? p->error_code != KERR_DUPLICATE_SEQUENCE_NUMBER : p->base_offset >= 0)
             o->error = p->error_code;
         o->message = p->error_message;
@@ -221,6 +232,7 @@ static bool is_too_large(int16_t error)
     return error == KERR_MESSAGE_TOO_LARGE || error == KERR_RECORD_LIST_TOO_LARGE;
 }
 
+// Whether the error is about the producer's state, so that a new producer id cures it.
 static bool is_of_producer(int16_t error)
 {
     return error == KERR_UNKNOWN_PRODUCER_ID || error == KERR_OUT_OF_ORDER_SEQUENCE_NUMBER;
@@ -240,10 +252,10 @@ static int refused(struct round *r, const struct outgoing *o)
 struct search {
     struct reader reader;
     const struct mirror_span *span;
-    struct batch_info found; // `size` 0: not yet
+    struct batch_info found; // the batch's header; `size` 0: not found yet
 };
 
-// Compaction keeps a batch's sequence and its range of offsets.
+// Recognizes the pending batch by its producer and sequence. Compaction keeps those, and the batch's range of offsets.
 static bool match_batch(void *arg, const struct reader_part *range, const uint8_t *batch,
                         const struct batch_info *b)
 {
@@ -275,7 +287,8 @@ static int search_pending(struct round *r, struct pair *p)
     return rc;
 }
 
-// The span is dropped if its records are gone, or the destination would refuse the first request too.
+// Builds the pending span's batch again, and sends it. The span is dropped if its records are gone, or if the error shows that the
+// destination would refuse the first request too.
 static int resend_pending(struct round *r, struct pair *p)
 {
     const struct outgoing *o = r->batches;
@@ -285,7 +298,8 @@ static int resend_pending(struct round *r, struct pair *p)
         rc = produce(r);
     if (rc)
         return rc;
-    // With other records than the first time it is no duplicate to the leader, which may have that batch above its high watermark.
+    // If the batch now has other records than the first time, the leader does not see a duplicate, although it may have the first batch
+    // above its high watermark. So one more attempt looks for that batch before the span is dropped.
     if (o->builder.count != span->count && (!o->builder.count || is_of_producer(o->error)) &&
         !r->x->doubted) {
         r->x->doubted = true;
@@ -303,6 +317,7 @@ static int resend_pending(struct round *r, struct pair *p)
     return 0;
 }
 
+// Runs `step` on a partition's pending span, and saves the result if the span was confirmed or dropped.
 static int settle(struct transfer *x, struct pair *p, enum mirror_direction d,
                   int (*step)(struct round *, struct pair *))
 {
@@ -342,7 +357,8 @@ static int init_producer(struct transfer *x, struct kp_init_producer_id_response
     return mirror_of_origin(x, to, rc);
 }
 
-// They come first, because only offsets that are still to be copied show that the origin has removed tombstones.
+// Adds a batch of tombstones for the partition's `doomed` keys. They go before the records, because only offsets that are still to be
+// copied show a later attempt that the origin has removed tombstones.
 static void add_tombstones(struct round *r, struct pair *p)
 {
     int64_t from = mirror_spans_position(&p->spans[r->direction]), now = reactor_wall_ms(r->x->s.r);
@@ -359,7 +375,8 @@ static void add_tombstones(struct round *r, struct pair *p)
     }
 }
 
-// Deleted offsets get a round of their own, without records, so that a batch can always be read again from its span's beginning.
+// Adds the partition's next range of offsets to the round, if there is one. Offsets that the origin has deleted get a round of their own,
+// without records, so that a batch can always be read again from its span's beginning.
 static void add_next(struct round *r, struct pair *p)
 {
     enum mirror_direction d = r->direction;
@@ -376,6 +393,7 @@ static void add_next(struct round *r, struct pair *p)
         round_add(r, p, from, p->log[d].stable, p->batch_bytes ? p->batch_bytes : BATCH_BYTES);
 }
 
+// Step 2. A range without records needs no batch, so its span is confirmed at once.
 static int announce(struct round *r, const struct kp_init_producer_id_response *producer)
 {
     for (uint32_t i = 0; i < r->n; i++) {
@@ -398,6 +416,7 @@ static int announce(struct round *r, const struct kp_init_producer_id_response *
     return save(r);
 }
 
+// Step 4. It also checks whether the copied records have replaced values that the destination's producers have just written.
 static int conclude(struct round *r)
 {
     const struct outgoing *failed = NULL;
@@ -425,7 +444,8 @@ static int conclude(struct round *r)
 static int copy_round(struct round *r, struct kp_init_producer_id_response *producer)
 {
     int rc = producer->producer_id < 0 ? init_producer(r->x, producer) : 0;
-    // The verdict may be old by a partition's first batch. After that each batch shows where the log ends.
+    // The check of the keys may be old by a partition's first batch, so the destination is read up to its end. After that, each batch's
+    // offset shows where the log ends.
     for (uint32_t i = 0; i < r->n && !rc; i++)
         if (!r->batches[i].pair->sequence)
             rc = mirror_keys_watch(r->x, r->batches[i].pair, true);

@@ -1,4 +1,13 @@
-// This file commits the target's groups at the source, each at the first record that it has not read.
+// This file is the last step of `sluice mirror failback`: it moves consumer groups from the target back to the source. The records that
+// were copied back have other offsets there, so each committed offset is translated by the *spans* (spans.h), which map those offsets. A
+// group continues at the first record that it has not read: it may read some records again, but skips none.
+//
+// It reads the groups' offsets in both clusters, translates those that have changed on the target, and commits them at the source. Then
+// it saves the target's offsets in the state topic (failback/), so that a repeated command does not rewind a group that runs at the
+// source.
+//
+// If any offsets cannot be read, nothing is committed. A failed commit does not hold the other groups back, but fails the attempt; with
+// -EEXIST if the group has members at the source.
 #include <inttypes.h>
 
 #include "engine/base/kerr.h"
@@ -23,7 +32,7 @@ static struct pair *find_pair(const struct transfer *x, const char *topic, int32
     return bsearch(&key, x->pairs, x->pairs_n, sizeof(*x->pairs), compare_pairs);
 }
 
-// -1: there is none.
+// Returns a partition's offset, or -1 if there is none. `t` may be NULL.
 static int64_t offset_in(const struct mirror_topic_offsets *t, int32_t partition)
 {
     for (uint32_t i = 0; t && i < t->n; i++)
@@ -32,6 +41,7 @@ static int64_t offset_in(const struct mirror_topic_offsets *t, int32_t partition
     return -1;
 }
 
+// Counts a record of the target, unless fetch-late has copied it there.
 static bool count_record(void *arg, const struct reader_record *r)
 {
     struct pair *p = arg;
@@ -39,7 +49,9 @@ static bool count_record(void *arg, const struct reader_record *r)
     return true;
 }
 
-// Compaction and retention can only lower the count, so that the group reads records again. Records that were left out would raise it.
+// Sets group->read: how many records of the span that contains the group's offset lie below that offset. If the span's offsets do not
+// settle that, the target's records are counted. Compaction and retention can only lower the count, so that the group reads records
+// again. Records that were left out of the copy would raise it, so an altered span is only estimated from its offsets.
 static int count_read(struct transfer *x, struct pair *p, struct mirror_position *group)
 {
     const struct mirror_span *span = mirror_spans_find(&p->spans[MIRROR_RETURNED], group->target);
@@ -65,6 +77,7 @@ static int count_read(struct transfer *x, struct pair *p, struct mirror_position
     return rc;
 }
 
+// Sets *offset to where the group continues at the source, and warns if it loses records or reads some again.
 static int translate(struct transfer *x, const char *name, struct pair *p, struct mirror_position group,
                      int64_t *offset)
 {
@@ -95,7 +108,8 @@ static int translate(struct transfer *x, const char *name, struct pair *p, struc
 }
 
 // ---- one group -------------------------------------------------------------------------------------------------------
-// An offset that has not changed on the target since the promotion or the last failback is left out: the group may run at the source.
+// Translates a group's offsets in one topic into `out`. An offset that has not changed on the target since the promotion or the last
+// failback is left out if the source has one too, because the group may be running at the source.
 static int translate_topic(struct transfer *x, const char *name, const struct mirror_topic_offsets *target,
                            const struct mirror_topic_offsets *source, struct mirror_topic_offsets *out)
 {
@@ -127,7 +141,7 @@ static int translate_topic(struct transfer *x, const char *name, const struct mi
     return rc;
 }
 
-// Replaces the offsets that the source has by those that it is to get.
+// Replaces the offsets in `source` by those that are to be committed there.
 static int translate_group(struct transfer *x, const struct mirror_group_offsets *target,
                            struct mirror_group_offsets *source)
 {
@@ -151,7 +165,7 @@ static int translate_group(struct transfer *x, const struct mirror_group_offsets
 }
 
 // ---- all of them -----------------------------------------------------------------------------------------------------
-// The target's groups that have offsets in the chosen topics, with only those.
+// Reads the target's groups that have offsets in the chosen topics, and keeps only the offsets of those topics.
 static int read_groups(struct transfer *x, struct mirror_group_offsets **out, uint32_t *n)
 {
     struct mirror_groups listed = {0};
