@@ -1,5 +1,11 @@
-// A leader notifies the voters that it leads with BeginQuorumEpoch, and that it has resigned with
-// EndQuorumEpoch.
+// BeginQuorumEpoch and EndQuorumEpoch, both as receiver and as sender.
+//
+// A leader sends BeginQuorumEpoch to each voter that has not fetched for half the fetch timeout, and repeats it until the voter does.
+// The receiver becomes its follower. A leader that has resigned sends EndQuorumEpoch once to each voter, with the successors that it
+// prefers. The receivers stand for election in that order, without waiting for the fetch timeout.
+//
+// A lost EndQuorumEpoch is not repeated; that voter finds out by its fetches. A request of an older epoch gets FENCED_LEADER_EPOCH, and
+// a response to BeginQuorumEpoch that names a later epoch ends this node's leadership.
 #include "engine/raft/raft_private.h"
 
 #include "proto/gen/begin_quorum_epoch_request.h"
@@ -7,15 +13,16 @@
 #include "proto/gen/end_quorum_epoch_request.h"
 #include "proto/gen/end_quorum_epoch_response.h"
 
-// ---- hearing --------------------------------------------------------------------------------------------------------------
-static int16_t begin(struct raft *q, const struct kp_begin_quorum_epoch_request *m)
+// ---- receiving ------------------------------------------------------------------------------------------------------------
+// Follows the announced leader. Returns the Kafka error for the partition, or 0.
+static int16_t handle_begin(struct raft *q, const struct kp_begin_quorum_epoch_request *m)
 {
     const struct kp_begin_quorum_epoch_request_partition_data *p = m->topics->partitions;
     struct voter leader = {.others_n = 0};
     VOTER_TAKE_ENDPOINTS(&leader, q->self.listener, m->leader_endpoints, m->leader_endpoints_n);
     if (p->leader_id >= 0)
         (void)raft_observe(q, p->leader_epoch, p->leader_id, &leader.address);
-    // This node's log may have the leader only on another listener.
+    // The voter set may have the leader's address only for another listener, so the request's is taken while the leader is not heard.
     if (p->leader_epoch == q->epoch && p->leader_id == q->leader_id && p->leader_id != q->self.key.id &&
         !q->heard && leader.address.port && !strcmp(leader.listener, q->self.listener))
         q->leader_address = voters_address(q, p->leader_id, &leader.address);
@@ -27,7 +34,7 @@ void raft_on_begin_epoch(struct raft *q, struct raft_inbound *in)
 {
     const struct kp_begin_quorum_epoch_request *m = in->request;
     int16_t refusal = raft_refusal(q, m->cluster_id, RAFT_OURS(m)),
-            error = (int16_t)(refusal ? 0 : begin(q, m));
+            error = (int16_t)(refusal ? 0 : handle_begin(q, m));
     struct kp_begin_quorum_epoch_response_partition_data part = {
         .error_code = error, .leader_id = raft_leader(q), .leader_epoch = q->epoch};
     struct kp_begin_quorum_epoch_response_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
@@ -41,7 +48,9 @@ void raft_on_begin_epoch(struct raft *q, struct raft_inbound *in)
     raft_reply(q, in, &out);
 }
 
-static int16_t end(struct raft *q, const struct kp_end_quorum_epoch_request_partition_data *p)
+// Schedules this node's election: each place down the list of successors adds a tenth of the election timeout. Returns a Kafka error,
+// or 0.
+static int16_t handle_end(struct raft *q, const struct kp_end_quorum_epoch_request_partition_data *p)
 {
     int16_t error = raft_voter_refusal(q, p->leader_id, p->leader_epoch, (struct raft_key){.id = -1});
     if (error)
@@ -63,7 +72,7 @@ void raft_on_end_epoch(struct raft *q, struct raft_inbound *in)
 {
     const struct kp_end_quorum_epoch_request *m = in->request;
     int16_t refusal = raft_refusal(q, m->cluster_id, RAFT_OURS(m)),
-            error = (int16_t)(refusal ? 0 : end(q, m->topics->partitions));
+            error = (int16_t)(refusal ? 0 : handle_end(q, m->topics->partitions));
     struct kp_end_quorum_epoch_response_partition_data part = {
         .error_code = error, .leader_id = raft_leader(q), .leader_epoch = q->epoch};
     struct kp_end_quorum_epoch_response_topic_data topic = {KP_STR_LIT(RAFT_TOPIC), &part, 1};
@@ -77,7 +86,7 @@ void raft_on_end_epoch(struct raft *q, struct raft_inbound *in)
     raft_reply(q, in, &out);
 }
 
-// ---- telling --------------------------------------------------------------------------------------------------------------
+// ---- sending --------------------------------------------------------------------------------------------------------------
 static void on_begun(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_begin_quorum_epoch_response *m = response;
@@ -104,6 +113,7 @@ static void send_begin(struct raft *q, struct raft_peer *p, const struct raft_ke
     raft_peer_send(p, KEY_BEGIN_QUORUM_EPOCH, &m, on_begun);
 }
 
+// A resigned leader holds no election, so `ballots` records which voters it has tried to notify.
 static void on_ended(struct raft *q, struct raft_peer *p, const void *response)
 {
     q->ballots[p - q->peers] = response ? BALLOT_YES : BALLOT_SILENT;
@@ -115,7 +125,7 @@ static int64_t end_of(const struct raft *q, int32_t id, struct sl_uuid dir)
     return r ? r->end : -1;
 }
 
-// The voters with the longest logs are named first.
+// Names the voters with the longest logs first.
 static void send_end(struct raft *q, struct raft_peer *p)
 {
     const struct voter_set *s = voters_now(q);

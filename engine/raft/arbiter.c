@@ -1,14 +1,17 @@
-// This file runs the quorum with an arbiter (arbiter.h). There are no majorities: a commit and an election
-// need every voter, and the arbiter decides who may go on without some of them.
+// This file runs the quorum with an *arbiter*: a register in ZooKeeper that changes only by compare-and-set (arbiter.h). It holds the
+// *ruling*: the leader, its epoch, and the *members*, which are the voters that have everything committed. There are no majorities. A
+// commit and an election need every voter, and the ruling decides who may go on without some of them.
 //
-// The ruling's members are always among the voters, so each has all that is committed, and no leader commits without it:
-//   - a node enters the voter set first, and the ruling when that is committed;
-//   - it leaves the ruling first, and the voter set only when that write was acknowledged. A lost answer decides nothing.
-// A member takes the lead by writing a higher epoch. From then on it fetches no more from the old leader, which can neither commit
-// with it nor write it out of the ruling.
+// Normally the leader keeps the ruling up to date. The members are always among the voters, so no leader commits without them:
+//   - A node enters the voter set first, and the ruling when that change is committed.
+//   - A silent node leaves the ruling first, and the voter set only when the arbiter has acknowledged that write.
 //
-// A register that was wiped may have held a newer ruling. So only a leader fills it, and only after every voter has acknowledged a
-// record that was appended when it was seen empty.
+// If the leader is gone, a member takes over by writing a ruling with a higher epoch. From then on it no longer fetches from the old
+// leader, which can neither commit without it nor remove it from the ruling.
+//
+// A write that fails, or whose response is lost, decides nothing: the leader tries again, and a candidate gives up. A register that was
+// wiped may have held a newer ruling. So only a leader fills it, and only after every voter has acknowledged a record that was appended
+// after the register was seen empty.
 #include "engine/raft/raft_private.h"
 
 static bool is_member(const struct raft_ruling *r, const struct raft_key *node)
@@ -29,6 +32,7 @@ static void write_ruling(struct raft *q, struct raft_ruling *r, int64_t version)
     q->o.arbiter->write(q->o.arbiter, r, version);
 }
 
+// The new ruling keeps those members that have responded to the pre-vote.
 bool raft_arbiter_take_over(struct raft *q)
 {
     if (!q->o.arbiter || q->ruling.writing)
@@ -51,7 +55,8 @@ bool raft_arbiter_take_over(struct raft *q)
         }
     }
     q->ruling.next.n = r.members_n;
-    // It would be safe in any case; but a node that is merely cut off must not unseat a leader that serves the others.
+    // A take-over is always safe, but a node that is merely cut off must not unseat a leader that serves the others. So it needs
+    // evidence that the leader is gone, or the agreement of a majority.
     bool vacant =
         view.seated < 0 || view.seated == q->self.key.id || (q->leader_gone && view.ruling.epoch <= q->epoch);
     if (!vacant && agreed <= s->n / 2)
@@ -63,6 +68,7 @@ bool raft_arbiter_take_over(struct raft *q)
     return true;
 }
 
+// Handles the result of a write to the arbiter. `done` is true if the write was acknowledged.
 static void on_written(struct raft *q, bool done)
 {
     q->ruling.writing = false;
@@ -77,7 +83,7 @@ static void on_written(struct raft *q, bool done)
         raft_append_voters(q, &q->ruling.next);
 }
 
-// The fault of a canary: it goes on with the members that it last saw.
+// A deliberate bug for the simulator (canary zk-loss-is-no): takes a lost response for a refusal, and goes on with the members last seen.
 static void take_back(struct raft *q, const struct raft_view *view)
 {
     const struct voter_set *s = voters_now(q);
@@ -89,6 +95,8 @@ static void take_back(struct raft *q, const struct raft_view *view)
     on_written(q, !q->ruling.taking);
 }
 
+// Whether the leader may fill the empty register with that version. The first call appends a record, and the result is true once every
+// voter has it. That proves that no voter follows a later leader.
 static bool absence_proven(struct raft *q, int64_t version)
 {
     if (q->ruling.proof_generation != q->role_generation || q->ruling.absence != version) {
@@ -100,18 +108,20 @@ static bool absence_proven(struct raft *q, int64_t version)
     return raft_established(q) && q->log.committed >= q->ruling.proof_end;
 }
 
+// Whether the voter with that index has a session at the arbiter, and its port is not known to be closed.
 static bool is_running(const struct raft *q, uint32_t voter)
 {
     const struct raft_arbiter *a = q->o.arbiter;
     const struct raft_peer *p = &q->peers[voter];
     for (uint32_t i = 0; i < a->nodes_n; i++)
         if (a->nodes[i].id == voters_now(q)->v[voter].key.id)
-            return p->busy || p->rc != -ECONNREFUSED; // the session of a killed process lives on
+            return p->busy || p->rc != -ECONNREFUSED; // a killed process's session outlasts it
     return false;
 }
 
-// How long a voter may be silent. If a majority is, and still runs, then this node is more likely the one that is cut off: they get
-// the time for two rounds of pre-votes, and take over. Voters fall silent up to one long poll apart, so half the timeout counts.
+// Returns how long a voter may be silent before it is dropped, in ns. If a majority is silent but still runs, this node is more likely
+// the one that is cut off. The others then get the time for two rounds of pre-votes, to take over. Voters fall silent up to one long
+// poll apart, so they count as silent after half the fetch timeout.
 static uint64_t patience(const struct raft *q, const struct raft_view *view)
 {
     const struct voter_set *s = voters_now(q);
@@ -123,6 +133,7 @@ static uint64_t patience(const struct raft *q, const struct raft_view *view)
                                                               : q->fetch_ns;
 }
 
+// The leader writes a new ruling if the present one is out of date: it drops silent voters, and adds new ones once they are committed.
 static void keep_ruling(struct raft *q, const struct raft_view *view)
 {
     const struct voter_set *s = voters_now(q);
@@ -170,7 +181,8 @@ void raft_arbiter_step(struct raft *q)
         take_back(q, &a->view);
     if (q->ruling.writing && a->result != -EINPROGRESS)
         on_written(q, !a->result || (SL_CANARY(ZK_LOSS_DECIDES) && a->result == -ECONNRESET));
-    struct raft_view view = a->view; // it changes while the disk is waited for
+    struct raft_view view =
+        a->view; // a copy, because the view may change while this fiber waits for the disk
     if (q->ruling.writing || !view.known)
         return;
     if (view.exists && view.ruling.epoch > q->epoch)

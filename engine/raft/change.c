@@ -1,6 +1,11 @@
-// The leader handles AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853). One voter changes at a
-// time, and only when the change before and a record of this epoch are committed: then every old majority
-// shares a voter with every new one.
+// The leader handles AddRaftVoter, RemoveRaftVoter and UpdateRaftVoter (KIP-853). It checks the request and appends the new voter set.
+// An addition or removal normally gets its response when that set is committed, and an update of the endpoints at once.
+//
+// One voter changes at a time, and only when the previous change and a record of this epoch are committed. Then every old majority
+// shares a voter with every new one. A node is added only when it has caught up, and removed only if a majority of the rest is running.
+//
+// An addition or removal that is not possible yet stays pending, and its handler runs again in each step of the quorum's fiber. It ends
+// with REQUEST_TIMED_OUT, or with NOT_LEADER_OR_FOLLOWER if the leadership is lost. The change may still be committed after either.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -14,11 +19,11 @@
 enum { WAIT_MAX_MS = 60000 };
 
 struct outcome {
-    int16_t error; // REQUEST_TIMED_OUT: not yet, and that is the answer when the request's time is over
-    const char *text;
+    int16_t error;    // REQUEST_TIMED_OUT means "not yet", and is sent only when the request's time is over
+    const char *text; // the response's error message; may be NULL
 };
 
-// In Kafka's words, as on a standalone broker.
+// Returns Kafka's message for a wrong cluster id, as a standalone broker does.
 static const char *other_cluster(const struct raft *q, struct raft_inbound *in, struct kp_str cluster_id)
 {
     char text[256];
@@ -28,7 +33,7 @@ static const char *other_cluster(const struct raft *q, struct raft_inbound *in, 
     return copy ? copy : "The given id doesn't match the cluster id";
 }
 
-// `invalid`: the text for a key that names no voter.
+// The checks that all three requests share. `invalid` is the message for a key without a node id or a directory id.
 static struct outcome may_change(const struct raft *q, struct kp_str cluster_id, const struct raft_key *key,
                                  const char *invalid)
 {
@@ -65,6 +70,7 @@ static struct outcome propose(struct raft *q, struct raft_inbound *in, const str
     return await_commit(q, in);
 }
 
+// Whether the request stays pending: its outcome is "not yet", and it arrived less than `ns` ago.
 static bool waits(struct raft *q, const struct raft_inbound *in, struct outcome o, uint64_t ns)
 {
     return o.error == KERR_REQUEST_TIMED_OUT && !raft_due(q, in->since + ns);
@@ -112,7 +118,8 @@ void raft_on_add_voter(struct raft *q, struct raft_inbound *in)
             &(struct kp_add_raft_voter_response){.error_code = o.error, .error_message = kp_str_of(o.text)});
 }
 
-// One that has never caught up may not vote (rejoin.c), so the quorum must not come to depend on it.
+// Whether a voter is running and has caught up. One that never has may be unable to vote (rejoin.c), so the quorum must not come to
+// depend on it.
 static bool can_vote(const struct raft *q, const struct raft_key *voter)
 {
     const struct raft_replica *r = raft_replica_find(q, voter);
@@ -120,8 +127,8 @@ static bool can_vote(const struct raft *q, const struct raft_key *voter)
            (r && r->end > 0 && r->caught_up_at && raft_now(q) < r->fetched_at + q->fetch_ns);
 }
 
-static struct outcome take_out(struct raft *q, struct raft_inbound *in,
-                               const struct kp_remove_raft_voter_request *m)
+static struct outcome remove_voter(struct raft *q, struct raft_inbound *in,
+                                   const struct kp_remove_raft_voter_request *m)
 {
     struct voter_set s = *voters_now(q);
     struct raft_key key = {m->voter_id, m->voter_directory_id};
@@ -149,13 +156,14 @@ static struct outcome take_out(struct raft *q, struct raft_inbound *in,
 
 void raft_on_remove_voter(struct raft *q, struct raft_inbound *in)
 {
-    struct outcome o = in->commit_end ? await_commit(q, in) : take_out(q, in, in->request);
+    struct outcome o = in->commit_end ? await_commit(q, in) : remove_voter(q, in, in->request);
     if (!waits(q, in, o, q->request_ns))
         raft_reply(q, in,
                    &(struct kp_remove_raft_voter_response){.error_code = o.error,
                                                            .error_message = kp_str_of(o.text)});
 }
 
+// In a static quorum (kraft.version 0), UpdateRaftVoter only reports the voter's directory id, endpoints and versions for upgrade.c.
 static int16_t take_report(struct raft *q, const struct kp_update_raft_voter_request *m,
                            const struct voter *v)
 {
@@ -168,23 +176,23 @@ static int16_t take_report(struct raft *q, const struct kp_update_raft_voter_req
 static int16_t update(struct raft *q, const struct kp_update_raft_voter_request *m)
 {
     struct voter_set s = *voters_now(q);
-    struct voter told = {.key = {m->voter_id, m->voter_directory_id}};
-    int16_t error = may_change(q, m->cluster_id, &told.key, NULL).error;
+    struct voter reported = {.key = {m->voter_id, m->voter_directory_id}};
+    int16_t error = may_change(q, m->cluster_id, &reported.key, NULL).error;
     if (error != KERR_INCONSISTENT_CLUSTER_ID && m->current_leader_epoch != q->epoch)
         return m->current_leader_epoch < q->epoch ? KERR_FENCED_LEADER_EPOCH : KERR_UNKNOWN_LEADER_EPOCH;
     if (error && error != KERR_UNSUPPORTED_VERSION)
         return error;
-    VOTER_TAKE_ENDPOINTS(&told, q->self.listener, m->listeners, m->listeners_n);
-    if (!is_reachable(q, &told))
+    VOTER_TAKE_ENDPOINTS(&reported, q->self.listener, m->listeners, m->listeners_n);
+    if (!is_reachable(q, &reported))
         return KERR_INVALID_REQUEST;
     if (!q->sets_n)
-        return take_report(q, m, &told);
-    if (!voters_have(&s, &told.key))
+        return take_report(q, m, &reported);
+    if (!voters_have(&s, &reported.key))
         return KERR_VOTER_NOT_FOUND;
-    struct voter *v = &s.v[voters_by_id(&s, told.key.id) - s.v];
-    if (!voter_endpoints_eq(v, &told)) {
-        told.key = v->key;
-        *v = told;
+    struct voter *v = &s.v[voters_by_id(&s, reported.key.id) - s.v];
+    if (!voter_endpoints_eq(v, &reported)) {
+        reported.key = v->key;
+        *v = reported;
         raft_append_voters(q, &s);
     }
     return 0;

@@ -1,4 +1,5 @@
-// DescribeQuorum (KIP-836) reports what the leader knows of voters and observers.
+// Handles DescribeQuorum (KIP-836). The leader reports its epoch and high watermark, and the log end and last fetch of each voter and
+// observer, all from memory. Any other node responds with NOT_LEADER_OR_FOLLOWER.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -7,11 +8,13 @@
 
 typedef struct kp_describe_quorum_response_replica_state replica_out;
 
+// Converts a time on the reactor's clock to wall-clock ms. 0, which means never, becomes -1.
 static int64_t wall_of(const struct raft *q, uint64_t at)
 {
     return at ? reactor_wall_ms(q->r) - (int64_t)((raft_now(q) - at) / MS) : -1;
 }
 
+// `r` is NULL for the leader itself, and for a voter that has not fetched from it.
 static replica_out describe_replica(const struct raft *q, const struct raft_key *key,
                                     const struct raft_replica *r, int16_t version)
 {

@@ -1,4 +1,14 @@
-// An election begins with a pre-vote that changes nothing (KIP-996). The votes in the next epoch follow.
+// Elections of the metadata quorum: responding to Vote requests, and standing for election.
+//
+//   1. A voter whose deadline passes without word from a leader becomes *prospective*, and asks for pre-votes (KIP-996). They leave the
+//      epoch as it is, and nodes that still hear the leader refuse them.
+//   2. With a majority of pre-votes it becomes a *candidate*: it raises the epoch, votes for itself, and asks for real votes.
+//   3. With a majority of those it becomes the leader (lead.c).
+//
+// A node votes once in an epoch, only for a log that is at least as new as its own, and stores the vote before it responds. It refuses
+// while it has lost metadata (rejoin.c). A round that is lost or times out returns the node to its old leader, or to searching for one,
+// and it stands again after a random backoff. With ZooKeeper as the arbiter a round needs all voters, and arbiter.c may take over after
+// a pre-vote that fails.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -15,7 +25,7 @@ int16_t raft_voter_refusal(const struct raft *q, int32_t sender, int32_t epoch, 
     return voter.id < 0 || raft_key_fits(&voter, &q->self.key) ? 0 : KERR_INVALID_VOTER_KEY;
 }
 
-// Why it is refused; NULL: it is granted.
+// Decides on a vote or pre-vote, and stores a granted vote. Returns the reason for a refusal, or NULL if it is granted.
 static const char *vote(struct raft *q, const struct kp_vote_request_partition_data *p)
 {
     struct raft_key candidate = {p->replica_id, p->replica_directory_id};
@@ -25,7 +35,7 @@ static const char *vote(struct raft *q, const struct kp_vote_request_partition_d
         return "this node is not a controller";
     if (q->rejoin.lost && !SL_CANARY(QUORUM_LOSS_VOTES))
         return "this node has lost metadata, and has not rejoined yet";
-    // It may be meant for the disk that this node had before.
+    // A request without a directory id may be meant for the disk that this node had before.
     if (sl_uuid_is_zero(&p->voter_directory_id) && !q->is_static)
         return "the request names no directory id";
     if (raft_may_be_emptied(q, (struct rlog_point){p->last_offset, p->last_offset_epoch}))
@@ -46,7 +56,7 @@ static void log_refusal(const struct raft *q, const struct kp_vote_request_parti
 {
 #define REFUSAL                                                                                              \
     "%s refused candidate=%d candidate.epoch=%d candidate.log.end=%lld epoch=%d log.end=%lld reason=\"%s\""
-    if (p->pre_vote) // they repeat for as long as the candidate is cut off from the leader
+    if (p->pre_vote) // pre-votes repeat for as long as the candidate is cut off from the leader
         SL_LOG_EVERY(5000, SL_INFO, "quorum", REFUSAL, "pre-vote", p->replica_id, p->replica_epoch,
                      (long long)p->last_offset, q->epoch, (long long)q->log.end, why);
     else
@@ -89,6 +99,7 @@ void raft_on_vote(struct raft *q, struct raft_inbound *in)
 }
 
 // ---- standing -------------------------------------------------------------------------------------------------------------
+// Records a voter's response. If the voter was not found at that address, the next request tries another (voters_reroute).
 static void on_ballot(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_vote_response *m = response;
@@ -96,7 +107,7 @@ static void on_ballot(struct raft *q, struct raft_peer *p, const void *response)
     enum ballot *ballot = &q->ballots[voter];
     if (!m || m->error_code || (RAFT_OURS(m) && m->topics->partitions->error_code == KERR_INVALID_VOTER_KEY))
         voters_reroute(q, voter, m || p->rc == -EREMCHG);
-    if (!m) { // one that knows no pre-vote is asked for its vote
+    if (!m) { // a voter too old for pre-votes counts as agreeing, so that it is asked for its real vote
         *ballot = p->rc == -EPROTONOSUPPORT && q->role == ROLE_PROSPECTIVE && p->versions[KEY_VOTE] >= 0
                       ? BALLOT_YES
                       : BALLOT_SILENT;
@@ -134,6 +145,7 @@ static void ask(struct raft *q, struct raft_peer *p, const struct raft_key *vote
     raft_peer_send(p, KEY_VOTE, &m, on_ballot);
 }
 
+// Ends a round that was not won, and sets a random time for the next.
 static void give_up(struct raft *q)
 {
     if (q->role == ROLE_PROSPECTIVE && raft_arbiter_take_over(q))
@@ -144,7 +156,9 @@ static void give_up(struct raft *q)
     q->deadline = raft_now(q) + q->election_ns / 10 + raft_random(q, SL_MIN(most, q->election_ns / 2));
 }
 
-static void canvass(struct raft *q)
+// Counts the ballots. Goes on to the next role if the round is won, gives up if it is over, and otherwise asks those
+// who have not responded.
+static void run_round(struct raft *q)
 {
     const struct voter_set *s = voters_now(q);
     uint32_t count[BALLOT_YES + 1] = {0};
@@ -153,7 +167,7 @@ static void canvass(struct raft *q)
             q->ballots[i] = raft_key_fits(&s->v[i].key, &q->self.key) ? BALLOT_YES : BALLOT_NO;
         count[q->ballots[i]]++;
     }
-    // A voter that has lost its vote relies on the limit, also if this process was paused.
+    // A voter that has forgotten its vote relies on no candidacy outlasting this limit (rejoin.c), even if this process was paused.
     bool won =
         count[BALLOT_YES] >= voters_needed(q) && raft_now(q) <= q->role_since + raft_candidacy_limit(q);
     if (won && q->role == ROLE_PROSPECTIVE) {
@@ -179,7 +193,7 @@ void raft_election_step(struct raft *q)
         if (q->leaving || (q->rejoin.lost && !SL_CANARY(QUORUM_LOSS_STANDS)))
             raft_become(q, ROLE_UNATTACHED, q->epoch, q->leader_id);
         else
-            canvass(q);
+            run_round(q);
         return;
     }
     bool stands = raft_may_stand(q);

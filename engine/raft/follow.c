@@ -1,6 +1,15 @@
-// A follower discovers the leader, and fetches the log and snapshots from it. Voters and observers do the
-// same. The offset of a fetch is the durable end, as the fetch leaves only when the last response is on the
-// disk.
+// The follower's side of the metadata quorum, for voters and observers alike.
+//
+// A node without a leader sends Fetch to the controllers in turn, until a response names the leader. It then fetches from the leader,
+// one request at a time. A fetch is sent only when the previous response is on the disk, so its offset acknowledges the durable end. A
+// response brings one of three things:
+//   - Records and the high watermark. The records are checked and appended.
+//   - A diverging epoch. The follower truncates its log, and fetches again.
+//   - A snapshot id. The follower downloads the snapshot piece by piece, and replaces its whole log with it.
+//
+// After an error or an invalid response it backs off and tries again. If the leader stays silent until the deadline, election.c takes
+// over; a closed port or NOT_LEADER_OR_FOLLOWER brings the deadline forward. The quorum fails for good if a write fails, if the leader
+// lacks committed records, if a record cannot be applied by this release, or if a new node reaches another cluster.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -19,7 +28,8 @@ void raft_leader_gone(struct raft *q, uint64_t delay)
     q->leader_gone = true;
 }
 
-// Voters stand one after the other, so that they seldom split the votes.
+// Returns this voter's delay before it stands for election, in ns. Voters stand in the order of their ids, so that they seldom split
+// the vote.
 static uint64_t turn_to_stand(struct raft *q)
 {
     const struct voter_set *s = voters_now(q);
@@ -29,6 +39,7 @@ static uint64_t turn_to_stand(struct raft *q)
     return q->backoff_ns + rank * q->election_ns / 10;
 }
 
+// A request or a connection attempt has ended without a response.
 static void on_silence(struct raft *q, struct raft_peer *p, const void *none)
 {
     (void)none;
@@ -54,7 +65,7 @@ static void on_refusal(struct raft *q, struct raft_peer *p, int16_t error)
                      p->address.host, p->address.port, q->cluster_id, kerr_name(error));
 }
 
-// Whether an answer is the leader's, and has no error.
+// Takes note of the epoch and leader that a response names. Returns true if the response is the present leader's and has no error.
 static bool from_leader(struct raft *q, struct raft_peer *p, int16_t error, int32_t epoch, int32_t leader,
                         struct raft_address hint)
 {
@@ -70,6 +81,7 @@ static bool from_leader(struct raft *q, struct raft_peer *p, int16_t error, int3
     return true;
 }
 
+// The leader has responded, so the fetch timeout begins anew.
 static void heard(struct raft *q)
 {
     q->heard = true;
@@ -91,7 +103,7 @@ static void fail_history(struct raft *q, int64_t offset)
               q->log.dir, (long long)q->log.committed, q->leader_id, (long long)offset);
 }
 
-// Records that the recovery has dropped may have been committed, and this node's partitions may rest on them.
+// `sluice recover-quorum` may have dropped committed records, and this node's partitions may depend on those.
 static void fail_recovered(struct raft *q)
 {
     raft_fail(
@@ -102,7 +114,8 @@ static void fail_recovered(struct raft *q)
         q->log.dir, q->leader_id);
 }
 
-// Of sound batches. A stored record that this release cannot apply would make every later start fail too.
+// Passes the data records of valid batches to raft_options.check, and fails the quorum if one is refused. A record that this release
+// cannot apply must not be stored, because it would make every later start fail too.
 static bool may_store(struct raft *q, const uint8_t *batches, size_t n)
 {
     char why[512];
@@ -123,11 +136,12 @@ static bool may_store(struct raft *q, const uint8_t *batches, size_t n)
 }
 
 // ---- snapshots ------------------------------------------------------------------------------------------------------------
+// Replaces the log by the downloaded snapshot. A corrupt download is discarded, and a later fetch asks for it again.
 static void install(struct raft *q)
 {
     struct voter_set set;
     struct rlog_point id = q->wanted;
-    SL_ASSERT(q->role == ROLE_FOLLOWER && id.end > q->log.committed); // it replaces the whole log
+    SL_ASSERT(q->role == ROLE_FOLLOWER && id.end > q->log.committed); // the snapshot replaces the whole log
     int found =
         raft_snapshot_check((const uint8_t *)q->download.data, q->download.len, q->self.listener, &set);
     if (found < 0) {
@@ -150,7 +164,7 @@ static void install(struct raft *q)
     sbuf_init(&q->download);
 }
 
-// True: more of it is to be fetched.
+// Handles a FetchSnapshot response. Returns true if the download goes on, and false if it is complete or abandoned.
 static bool take_piece(struct raft *q, struct raft_peer *p, const struct kp_fetch_snapshot_response *m)
 {
     if (m->error_code || !RAFT_SINGLE(m)) {
@@ -201,7 +215,7 @@ static void fetch_piece(struct raft *q)
 }
 
 // ---- the log --------------------------------------------------------------------------------------------------------------
-// The next fetch may find that the logs part earlier still (KIP-279).
+// Truncates the log to where `epoch` ends in both logs. The next fetch may find that they diverge earlier still (KIP-279).
 static void diverge(struct raft *q, int32_t epoch, int64_t end)
 {
     SL_ASSERT(raft_holds_lock(q) && q->role == ROLE_FOLLOWER); // a leader never truncates its log
@@ -228,7 +242,7 @@ static int append(struct raft *q, const uint8_t *batches, size_t n, int64_t comm
 static void take_records(struct raft *q, struct kp_records records, int64_t committed)
 {
     SL_ASSERT(raft_holds_lock(q) && q->role == ROLE_FOLLOWER);
-    // An answer may end in the middle of a batch, or hold batches of an epoch that began while it left.
+    // A response may end in the middle of a batch, or hold batches of an epoch that began while it was being sent.
     size_t n = rlog_sound(records.p, (size_t)SL_MAX(records.n, 0), rlog_end(&q->log), q->epoch);
     if (!n && records.n > 0)
         on_refusal(q, &q->fetcher, KERR_CORRUPT_MESSAGE);
@@ -292,8 +306,9 @@ static void fetch(struct raft *q)
                                                  .topic_id = sl_uuid_make(0, 1),
                                                  .partitions = &part,
                                                  .partitions_n = 1};
-    // In search of the leader it names itself, so that one of an earlier epoch resigns. An offset that no log has counts neither
-    // towards a commit nor as an empty voter of a new cluster.
+    // A node that has lost metadata may have to hide its id (rejoin.c). But while it searches for the leader it sends the id, so that a
+    // leader of an earlier epoch resigns. Its offset is then one that no log has, so it counts neither towards a commit nor as an empty
+    // voter of a new cluster.
     bool searches = q->rejoin.lost && q->role != ROLE_FOLLOWER;
     int32_t id = searches ? q->self.key.id : raft_fetcher_id(q);
     if (searches)

@@ -1,4 +1,10 @@
-// This file passes other nodes' requests from the net service to their handlers, and the responses back.
+// Passes other nodes' requests from the net service to the quorum's handlers, and the responses back.
+//
+// raft_on_call decodes a request, queues it and wakes the quorum's fiber. In each of the fiber's steps, raft_serve calls the handler of
+// every queued request. A request stays queued until its handler calls raft_reply, which is how a long poll waits.
+//
+// There is no response if the request cannot be decoded, or the quorum has failed or stopped. The reply then has an error that makes
+// the net service close the connection.
 #include "engine/raft/raft_private.h"
 
 #include <stdlib.h>
@@ -37,7 +43,7 @@ static int encode(struct raft_call *c, const void *response)
 
 void raft_reply(struct raft *q, struct raft_inbound *in, const void *response)
 {
-    // After a failure an answer may rest on something that did not reach the disk.
+    // After a failure of the quorum, a response might depend on state that did not reach the disk.
     in->call->rc = q->closed || q->status.failed || (q->status.stalled && !response) ? -ESHUTDOWN
                    : response ? encode(in->call, response)
                               : -EBADMSG;
@@ -72,7 +78,7 @@ void raft_on_call(struct service *s, uint32_t from, const struct spsc_msg *m)
 
 void raft_serve(struct raft *q)
 {
-    // Those that come while a handler waits for the disk are the next step's.
+    // Requests that arrive while a handler waits for the disk are left for the next step.
     list_splice_back(&q->unserved, &q->inbound);
     for (struct list_node *n; (n = list_pop_front(&q->unserved)); q->in_hand = NULL) {
         struct raft_inbound *in = q->in_hand = list_entry(n, struct raft_inbound, node);

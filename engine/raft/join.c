@@ -1,11 +1,15 @@
-// This file makes a controller a voter.
+// This file makes a controller a voter of the metadata quorum, by forming a new cluster or by joining one.
 //
-// Forming. An empty directory may be new, or may replace one that has voted and acknowledged. So it only asks the named voters for
-// the log, and each of those fetches shows its directory id and that it is empty. When the voter with the lowest id is empty and has
-// seen that of all the others, nothing can be lost: it stands, with their directories as the voter set.
+// Forming. An empty directory may be new, or may replace one that has voted and acknowledged records. So an empty node only fetches
+// from the nodes of controller.quorum.voters, and each such fetch shows its directory id and that it is empty. When the voter with the
+// lowest id is empty and has seen that all the others are too, nothing can be lost. It then stands for election, with their directory
+// ids as the voter set.
 //
-// Joining. Whoever finds a leader follows it. When it has caught up, it has the leader remove the voter that had its id on another
-// disk, and add itself.
+// Joining. A node that finds a leader follows it. When it has caught up, it sends AddRaftVoter for itself. If a voter has its node id
+// on another disk, it first checks with DescribeQuorum that this predecessor no longer fetches, and has it removed. A node that is a
+// voter already sends UpdateRaftVoter if its endpoints have changed.
+//
+// A request that fails is repeated after a quarter of the election timeout, until the voter set in the log shows the change.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -54,7 +58,7 @@ void raft_form_step(struct raft *q)
     raft_become(q, ROLE_PROSPECTIVE, q->epoch, q->leader_id);
 }
 
-// The log shows what came of a request.
+// Only delays the next request and logs a refusal. Whether a request has worked is read from the voter set in the log.
 static void on_asked(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_add_raft_voter_response *m = p->call.api == KEY_ADD_RAFT_VOTER ? response : NULL;
@@ -66,7 +70,8 @@ static void on_asked(struct raft *q, struct raft_peer *p, const void *response)
                      m->error_message.n > 0 ? m->error_message.p : "");
 }
 
-// A second process that was given a voter's id by mistake must not throw it out.
+// Finds out whether the voter with this node's id still fetches. A second process that was given a voter's id by mistake must not have
+// that voter removed. The newest timestamp in the response stands for the leader's clock.
 static void on_described(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_describe_quorum_response *m = response;
@@ -85,7 +90,7 @@ static void on_described(struct raft *q, struct raft_peer *p, const void *respon
         SL_LOG_EVERY(10000, SL_WARN, "quorum", "another running controller has node.id=%d", q->self.key.id);
 }
 
-// The quorum is one voter short now: no pause before the addition.
+// After a removal the quorum is one voter short, so the addition follows without a pause.
 static void on_removed(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_remove_raft_voter_response *m = response;
@@ -93,6 +98,7 @@ static void on_removed(struct raft *q, struct raft_peer *p, const void *response
         on_asked(q, p, NULL);
 }
 
+// Takes the next step in removing `old`, the voter with this node's id on another disk.
 static void replace(struct raft *q, const struct raft_key *old)
 {
     struct kp_describe_quorum_request_partition_data part = {0};
@@ -141,15 +147,16 @@ static void on_updated(struct raft *q, struct raft_peer *p, const void *response
         q->updated_in = q->role_generation;
 }
 
-// Names and further listeners are reported to each leader only once: up to 0.8 it keeps just the address, and one whose own listener
-// this node lacks refuses them.
+// Whether this node's entry in the voter set is out of date. A difference only in listener names or further listeners is reported to
+// each leader only once: a leader of release 0.8 or earlier keeps just the address, and a leader whose own listener this node lacks
+// refuses the update.
 static bool needs_update(const struct raft *q, const struct voter *logged)
 {
     return !raft_address_eq(&logged->address, &q->self.address) ||
            (q->updated_in != q->role_generation && !voter_endpoints_eq(logged, &q->self));
 }
 
-// Once in a life: a voter that an operator removes stays out until it starts again.
+// Without an arbiter (ZooKeeper) a process joins only once, so a voter that an operator removes stays out until it restarts.
 static bool wants_to_join(const struct raft *q)
 {
     if (q->o.arbiter)
@@ -158,7 +165,7 @@ static bool wants_to_join(const struct raft *q)
                           cfg_bool(q->o.cfg, CFG_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE));
 }
 
-// An empty log has no voter set yet. One that has caught up without any is of a static quorum, which nobody joins.
+// An empty log has no voter set yet. A node that has caught up without finding one belongs to a static quorum, which nobody joins.
 bool raft_is_joining(const struct raft *q)
 {
     bool dynamic = q->sets_n || (!q->is_static && !q->status.caught_up);
@@ -170,6 +177,7 @@ void raft_join_step(struct raft *q)
 {
     if (!q->heard || q->leaving || q->leader_committed <= 0 || q->log.end < q->leader_committed)
         return;
+    // The whole committed log has no voter set, so the quorum is static (kraft.version 0), and the configuration names its voters.
     if (!q->sets_n && !q->is_static && q->named.n && q->named.v[0].key.id >= 0) {
         q->is_static = q->static_dir = true;
         q->unlogged = q->named;

@@ -1,10 +1,17 @@
-// The leader appends, tracks each replica's progress, advances the high watermark, and decides when to
-// resign.
+// The leader of the metadata quorum: it appends, tracks each replica's progress, advances the high watermark, and decides when to resign.
+//
+// A new leader first appends a LeaderChange record. Each batch is on the leader's disk before followers can fetch it. Their fetch
+// offsets (serve.c) say what they hold, and the high watermark rises to the highest offset that a majority has; with ZooKeeper as the
+// arbiter, that all voters have. Fibers in raft_wait are then woken.
+//
+// The leader resigns if it is asked to, stops, is no longer a voter, has a far slower disk than the others, or has not heard from a
+// majority for 1.5 fetch timeouts. Waiting fibers then get -EPERM. A failed write fails the quorum.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
 
+// Beyond REPLICAS_MAX entries no further observers are tracked. An observer is forgotten after OBSERVER_MS without a fetch.
 enum { REPLICAS_MAX = 4096, OBSERVER_MS = 300000 };
 
 bool raft_established(const struct raft *q)
@@ -13,6 +20,7 @@ bool raft_established(const struct raft *q)
 }
 
 // ---- replicas -------------------------------------------------------------------------------------------------------------
+// A key without a directory id can match several entries. Then the one that fetched last is returned.
 struct raft_replica *raft_replica_find(const struct raft *q, const struct raft_key *voter)
 {
     struct raft_replica *found = NULL;
@@ -43,6 +51,7 @@ struct raft_replica *raft_replica_heard(struct raft *q, const struct raft_key *n
     return &q->replicas[i];
 }
 
+// Returns when the voter last fetched, but no earlier than the start of this node's role.
 uint64_t raft_heard_at(const struct raft *q, const struct raft_key *voter)
 {
     const struct raft_replica *r = raft_replica_find(q, voter);
@@ -61,7 +70,8 @@ static int64_t end_of(const struct raft *q, const struct raft_key *voter)
     return raft_key_fits(voter, &q->self.key) ? q->log.end : r ? r->end : -1;
 }
 
-// Records of earlier epochs are committed only with one of this epoch: until then another leader may still replace them.
+// Advances the high watermark. Records of earlier epochs are committed only together with one of this epoch, because until then another
+// leader may still replace them.
 static void commit(struct raft *q)
 {
     const struct voter_set *s = voters_now(q);
@@ -84,6 +94,7 @@ static void commit(struct raft *q)
     raft_publish(q);
 }
 
+// A replica counts as caught up if it has everything that the leader had at its previous fetch.
 void raft_replica_reached(struct raft *q, struct raft_replica *r, int64_t end)
 {
     if (end >= SL_MIN(r->leader_end, q->log.end))
@@ -94,7 +105,8 @@ void raft_replica_reached(struct raft *q, struct raft_replica *r, int64_t end)
 }
 
 // ---- appending ------------------------------------------------------------------------------------------------------------
-// Appends what is in the builder, unless `rc` says that filling it has failed.
+// Appends the batch in q->builder, unless `rc` says that filling it has failed, and empties the builder. A control batch that cannot be
+// built fails the quorum; for a data batch the error is only returned.
 static int append_built(struct raft *q, int rc, bool control)
 {
     struct batch_options o = BATCH_OPTIONS_DEFAULT;
@@ -142,6 +154,7 @@ int64_t raft_append(struct raft *q, int32_t epoch, int64_t at, const struct raft
     return !rc ? end : q->status.failed ? -EPERM : rc;
 }
 
+// A fiber in raft_wait, which waits for the commit of everything before the offset `end`.
 struct waiter {
     struct list_node node;
     struct fiber *fiber;
@@ -151,6 +164,7 @@ struct waiter {
     bool done;
 };
 
+// Returns whether the wait is over, and sets its result.
 static bool settle(const struct raft *q, struct waiter *w)
 {
     w->rc = q->role == ROLE_LEADER && q->epoch == w->epoch ? 0 : -EPERM;
@@ -181,6 +195,8 @@ void raft_release_waiters(struct raft *q)
 }
 
 // ---- an epoch -------------------------------------------------------------------------------------------------------------
+// The epoch's first batch also has the voter set if the log has none yet, if this node's endpoints have changed, or if `with` is given.
+// A static quorum, whose voters have no directory ids, writes none.
 void raft_lead(struct raft *q, const struct voter_set *with)
 {
     struct voter_set s = with ? *with : *voters_now(q);

@@ -1,6 +1,12 @@
-// This file appends to the metadata log, reads it, and truncates it at either end. Files go one by one, each
-// durably, so that no crash leaves a gap. Indexes and epochs are kept in memory only: Kafka makes its files
-// for them anew when it opens the directory.
+// This file appends to the quorum's metadata log, reads it, and truncates it at either end. log_private.h has the contract.
+//
+// An append is two synced writes: the batches go to the last segment, and then the new end goes to sluice.tail (the *tail*, tail.c). A
+// read finds its batch by the segment's *marks*, a sparse index, and verifies what it has read. Indexes and epochs are kept in memory
+// only; Kafka rebuilds its files for them when it opens the directory. A truncation writes the tail first, so that a start can finish
+// it. Files are removed one by one, each durably, so that no crash leaves a gap.
+//
+// A read that meets a corrupt or missing file marks the log for repair, and uses the batches in memory (unread.c) if they are there. A
+// write to a full disk is repeated with space from the reserve (reserve.c). Other errors are returned.
 #include "engine/raft/log_private.h"
 
 #include "engine/base/must.h"
@@ -153,7 +159,7 @@ int rlog_append(struct rlog *l, const uint8_t *p, size_t n)
     size_t filled = l->tail.size % IO_BLOCK, fresh = SL_MIN(filled, n);
     memcpy(l->tail.block + filled - fresh, p + n - fresh, fresh);
     rc = rlog_tail_write(l);
-    if (!rc && l->tail.size == n) // both slots name a new segment, so that either shows its removal
+    if (!rc && l->tail.size == n) // both slots must name a new segment, so that either reveals its loss
         rc = rlog_tail_write(l);
     return rc ? rc : rlog_note(l, last(l), p, n);
 }
@@ -183,7 +189,8 @@ static int read_segment(struct rlog *l, const struct rlog_segment *s, uint64_t p
 {
     char path[SL_PATH_BYTES];
     n = SL_MIN(n, s->size - pos);
-    if (s == last(l) && pos >= SL_ALIGN_DOWN(s->size, IO_BLOCK)) { // what those ask for who keep up
+    // Followers that keep up ask for the last block, of which the tail has a copy in memory.
+    if (s == last(l) && pos >= SL_ALIGN_DOWN(s->size, IO_BLOCK)) {
         sbuf_reset(out);
         return sbuf_append(out, l->tail.block + pos % IO_BLOCK, n);
     }
@@ -193,11 +200,12 @@ static int read_segment(struct rlog *l, const struct rlog_segment *s, uint64_t p
     return rlog_read_file(path, pos, n, out);
 }
 
+// Where a batch lies.
 struct place {
     struct rlog_segment *segment;
-    uint64_t pos;
-    int64_t base; // of the batch
-    uint32_t size;
+    uint64_t pos;  // byte position in the segment
+    int64_t base;  // the batch's base offset
+    uint32_t size; // the batch's bytes
 };
 
 uint32_t rlog_mark_before(const struct rlog_segment *s, int64_t offset)
@@ -210,7 +218,8 @@ uint32_t rlog_mark_before(const struct rlog_segment *s, int64_t offset)
     return low;
 }
 
-// Sets out->segment in any case.
+// Finds the batch that holds `offset`: without I/O if it is in memory, else by reading headers from the nearest mark on. Sets
+// out->segment even after an error.
 static int locate(struct rlog *l, int64_t offset, struct place *out)
 {
     SL_ASSERT(offset >= l->segments[0].base && offset < l->end);
@@ -261,7 +270,7 @@ int rlog_read(struct rlog *l, int64_t offset, size_t most, struct sbuf *out)
     return note_damage(l, rc, at.segment) && !rlog_unread_copy(l, offset, most, out) ? 0 : rc;
 }
 
-// ---- cutting --------------------------------------------------------------------------------------------------------------
+// ---- truncating -----------------------------------------------------------------------------------------------------------
 static int remove_file(struct rlog *l, const char *path)
 {
     int rc = fio_unlink(path, false);
@@ -290,7 +299,8 @@ int rlog_truncate(struct rlog *l, int64_t offset)
         return rc ? rc : -EUCLEAN;
     struct rlog_segment *s = at.segment;
     rc = rlog_tail_move(l, s->base, at.pos);
-    if (note_damage(l, rc, s)) { // the repair may have to wait for the records that follow
+    // An unreadable last block does not stop the truncation, because the repair may have to wait for the records that follow.
+    if (note_damage(l, rc, s)) {
         memset(l->tail.block, 0, sizeof(l->tail.block));
         rc = 0;
     }
@@ -321,7 +331,7 @@ int rlog_drop_snapshot(struct rlog *l)
 int rlog_reset(struct rlog *l)
 {
     struct rlog_point id = rlog_newest_snapshot(l);
-    // The tail first: after a crash it shows that the segments were not lost.
+    // The tail is written first: after a crash it shows that the segments were removed on purpose.
     l->tail.base = l->committed = id.end;
     l->tail.size = 0;
     int rc = l->tail_file < 0 ? rlog_tail_create(l) : rlog_tail_write(l);
@@ -351,7 +361,7 @@ int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_
     return 0;
 }
 
-// One that cannot be looked at counts as empty and old.
+// A snapshot whose file cannot be examined counts as empty and old.
 static struct io_stat stat_snapshot(struct rlog *l, uint32_t i)
 {
     char path[SL_PATH_BYTES];

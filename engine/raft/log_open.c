@@ -1,6 +1,13 @@
-// This file recovers the metadata log's directory at startup. It may come from this code, from a broker that
-// ran alone, or from Kafka. The other two write index files and know nothing of sluice.tail, so an index file
-// means that the tail is out of date. Damage has been taken out before (salvage.c).
+// This file opens the quorum's metadata log at startup, and recovers it after a crash. salvage.c has already set corrupt files aside.
+//
+//   1. Finish an interrupted repair (rewrite.c), list the segments and snapshots, and remove temporary files.
+//   2. Make the segments end where sluice.tail (the *tail*) says, and restore their last block from it.
+//   3. Read all segments, to check them and to build the indexes and epochs in memory.
+//   4. If the log does not lead to the newest snapshot, let it begin anew at that snapshot.
+//
+// Kafka or a standalone broker may have had the directory last. Both write index files and know nothing of the tail, so an index file
+// marks the log as *foreign*, and its tail as out of date. Without a tail, an incomplete write at the end is truncated. Any other
+// invalid batch, or a gap, fails the start with -EUCLEAN and the file's name.
 #include "engine/raft/log_private.h"
 
 #include "engine/base/must.h"
@@ -19,9 +26,9 @@ enum { SCAN_STEP = 1 << 20 };
 
 struct opening {
     struct rlog *l;
-    bool foreign;
-    char path[SL_PATH_BYTES]; // of the file in hand
-    char why[160];
+    bool foreign;             // the directory has index files
+    char path[SL_PATH_BYTES]; // the file being worked on, for the error message
+    char why[160];            // what is wrong with that file; empty: the error code says it
 };
 
 bool rlog_note_file(struct rlog *l, const char *name)
@@ -46,7 +53,7 @@ bool rlog_reset_began(const struct rlog *l, struct rlog_point snapshot)
     return l->tail.base == snapshot.end && !l->tail.size;
 }
 
-// Notes segments and snapshots. True: the file is left over, or would go out of date.
+// Notes segments and snapshots. Returns true for a file to remove: a temporary one, or one of Kafka's that would go out of date.
 static bool sort_file(void *arg, const struct io_dirent *e)
 {
     static const char *const spent[] = {
@@ -65,6 +72,7 @@ static bool is_index(void *arg, const struct io_dirent *e)
     return !e->is_dir && text_ends_with(e->name, ".index");
 }
 
+// Removes the files whose names are in l->scratch.
 static int remove_listed(struct opening *o)
 {
     struct rlog *l = o->l;
@@ -73,7 +81,7 @@ static int remove_listed(struct opening *o)
         rlog_path(l, l->scratch.data + at, o->path);
         rc = fio_unlink(o->path, false);
     }
-    return rc ? rc : fio_sync_dir(l->dir); // also what a killed process has renamed
+    return rc ? rc : fio_sync_dir(l->dir); // this also makes a killed process's renames durable
 }
 
 static int list_files(struct opening *o)
@@ -89,6 +97,7 @@ static int list_files(struct opening *o)
     return rc ? rc : remove_listed(o);
 }
 
+// Writes partition.metadata if it is missing.
 static int name_partition(struct opening *o)
 {
     struct io_stat st;
@@ -123,7 +132,7 @@ static int restore_end(struct opening *o)
     return rc;
 }
 
-// Notes the sound batches at the start of the file, which has `size` bytes.
+// Indexes the valid batches at the start of the file, which has `size` bytes. s->size ends up after the last of them.
 static int scan_batches(struct opening *o, struct rlog_segment *s, uint64_t size)
 {
     struct rlog *l = o->l;
@@ -146,7 +155,7 @@ static int scan_batches(struct opening *o, struct rlog_segment *s, uint64_t size
     return 0;
 }
 
-// Leaves the segment open as l->file, and synced (rule S4).
+// Leaves the segment open as l->file. It is synced, since a start must sync every file that it accepts (rule S4).
 static int scan_segment(struct opening *o, struct rlog_segment *s, bool may_be_torn)
 {
     struct rlog *l = o->l;
@@ -209,7 +218,7 @@ static int open_files(struct opening *o)
         rc = scan(o, has_tail);
     if (rc)
         return rc;
-    // A snapshot that the log does not lead to was fetched to take its place.
+    // A snapshot that the log does not lead to was fetched from the leader, to replace the log.
     struct rlog_point id = rlog_newest_snapshot(l);
     if (!l->segments_n || id.end > l->end ||
         (id.end && epoch_cache_for_offset(&l->epochs, id.end - 1) != id.epoch))
@@ -229,7 +238,8 @@ int rlog_open(struct rlog *l, char *err, size_t cap)
     rlog_path(l, "", o.path);
     int rc = rlog_finish_rewrite(l);
     rc = rc ? rc : open_files(&o);
-    if (!rc && o.foreign) { // only now: a log with neither indexes nor a tail has lost its tail
+    // The index files go only now that a tail exists: a log with neither would look as if it had lost its tail.
+    if (!rc && o.foreign) {
         sbuf_reset(&l->scratch);
         rc = fio_names(l->dir, is_index, NULL, &l->scratch);
         rc = rc ? rc : remove_listed(&o);

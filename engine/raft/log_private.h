@@ -1,6 +1,10 @@
-// The metadata log consists of segments and snapshots in Kafka's format, and sluice.tail (tail.c). What a
-// call has changed is durable when it returns. All functions that touch files run in a fiber, one at a time,
-// and return 0 or -errno; after a failed change the log may only be closed.
+// The files of the quorum's metadata log: segments and snapshots in Kafka's format, and sluice.tail (the *tail*), which records where
+// the log ends and holds a copy of its last block (tail.c). Indexes and leader epochs are kept only in memory.
+//
+// What a call has changed is durable when it returns. All functions that touch files run in a fiber, one at a time, and return 0 or
+// -errno; -EUCLEAN means corruption. After a failed change the log may only be closed. A read that finds a corrupt or missing file sets
+// `damaged`, and the quorum later writes the files again from memory (rewrite.c). On a full disk, writes take space from
+// a reserve file (reserve.c).
 #ifndef SLUICE_ENGINE_RAFT_LOG_PRIVATE_H
 #define SLUICE_ENGINE_RAFT_LOG_PRIVATE_H
 
@@ -16,55 +20,57 @@
 
 enum { RLOG_BATCH_MAX = 64 << 20, RLOG_SNAPSHOT_MAX = 1 << 30 };
 
-// A place in the log, and the name of a snapshot: the offset behind a record, and that record's epoch.
+// A place in the log, and the name of a snapshot: the offset after a record, and that record's epoch.
 struct rlog_point {
     int64_t end;
     int32_t epoch;
 };
 
+// An entry of a segment's sparse index: a batch's base offset, and its byte position in the file.
 struct rlog_mark {
     int64_t offset;
     uint64_t pos;
 };
 
 struct rlog_segment {
-    int64_t base;
-    uint64_t size;
+    int64_t base;            // its first offset
+    uint64_t size;           // bytes
     int64_t first_ms;        // timestamp of its first batch
-    struct rlog_mark *marks; // every batch begins less than a block behind one
+    struct rlog_mark *marks; // every batch begins less than IO_BLOCK bytes after one of these
     uint32_t marks_n, marks_cap;
 };
 
 // What a slot of sluice.tail says.
 struct rlog_tail {
-    uint64_t sequence;
-    int64_t base;  // of the last segment
-    uint64_t size; // of it
-    int64_t committed;
-    uint8_t block[IO_BLOCK]; // its last size % IO_BLOCK bytes
+    uint64_t sequence;       // rises with each write, and selects the slot
+    int64_t base;            // the base offset of the last segment
+    uint64_t size;           // that segment's bytes
+    int64_t committed;       // the high watermark, as it was read from the file
+    uint8_t block[IO_BLOCK]; // the segment's last size % IO_BLOCK bytes
 };
 
 enum { RLOG_UNREAD_MAX = 16 << 20 };
 
-// The log's last batches, from `head` on.
+// The log's last batches, which the reader may not have applied yet (unread.c). They begin at byte `head` of `bytes`.
 struct rlog_unread {
     struct sbuf bytes;
     size_t head;
 };
 
+// The file sluice.reserve, which holds disk space for the log.
 struct rlog_reserve {
     char path[SL_PATH_BYTES];
-    uint64_t wanted, has; // bytes; wanted 0: there is none
-    uint64_t refill_at;
+    uint64_t wanted, has; // its intended and present size in bytes; wanted 0: there is no reserve
+    uint64_t refill_at;   // the earliest time to grow it again, in ns on the reactor's clock
 };
 
 struct rlog {
     char dir[SL_DIR_BYTES];
-    uint64_t segment_bytes;
-    int64_t segment_ms;
-    // Called for each control batch that is found behind the newest snapshot, or appended. 0 or -errno.
+    uint64_t segment_bytes; // a segment rolls at this size,
+    int64_t segment_ms;     // or when its batches' timestamps span more than this
+    // Called for each control batch that is appended, or found after the newest snapshot. Returns 0 or -errno.
     int (*on_control)(struct rlog *l, const uint8_t *batch);
-    struct rlog_reserve reserve; // path and wanted are set
+    struct rlog_reserve reserve; // the owner sets path and wanted
 
     struct rlog_segment *segments; // at least one
     uint32_t segments_n, segments_cap;
@@ -72,20 +78,21 @@ struct rlog {
     uint32_t snapshots_n, snapshots_cap;
     struct epoch_cache epochs;
     struct rlog_unread unread;
-    bool damaged; // a file is not what the fields here say
-    int64_t end;
-    int64_t committed; // the owner raises it; it is stored with the next change
-    io_file file, tail_file;
+    bool damaged;            // a file is corrupt or missing, and awaits its repair
+    int64_t end;             // the offset of the next record
+    int64_t committed;       // the high watermark; the owner raises it, and the next change stores it
+    io_file file, tail_file; // the last segment, and sluice.tail; negative: not open
     struct rlog_tail tail;
     struct sbuf scratch;
 };
 
 // ---- log_open.c
-// The first five fields are set, the others zero. err names the file.
+// The caller has set the first five fields and zeroed the others. After an error, `err` names the file.
 int rlog_open(struct rlog *l, char *err, size_t cap);
-// Adds a segment or snapshot to its list, unsorted. True: the name shows that another program had the log last.
+// Adds a segment or snapshot to its list, unsorted. Returns true for an index file, which shows that Kafka or a standalone broker had
+// the log last.
 bool rlog_note_file(struct rlog *l, const char *name);
-// Whether the tail says that the log begins anew at that snapshot, but the segment for it is not there yet.
+// Whether rlog_reset was interrupted: the tail says that the log begins anew at `snapshot`, but the segment for that is not there yet.
 bool rlog_reset_began(const struct rlog *l, struct rlog_point snapshot);
 int rlog_close(struct rlog *l);
 void rlog_destroy(struct rlog *l);
@@ -98,71 +105,76 @@ struct rlog_point rlog_end(const struct rlog *l);
 struct rlog_point rlog_newest_snapshot(const struct rlog *l); // zeros: none
 // The greatest epoch that is not above `epoch`, and where it ends. Zeros: none.
 struct rlog_point rlog_epoch_end(const struct rlog *l, int32_t epoch);
-// Bytes of the whole, sound batches at `p` that go on from `after` without a gap, in epochs up to `epoch`.
+// Returns the bytes of the whole, valid batches at `p` that continue from `after` without a gap, in epochs up to `epoch`.
 size_t rlog_sound(const uint8_t *p, size_t n, struct rlog_point after, int32_t epoch);
-// The same for batches that were read from this log at `offset`. No CRC covers their epochs, which are compared with the memory.
+// As rlog_sound, for batches that were read from this log at `offset`. No CRC covers their epochs, so those are compared with l->epochs.
 size_t rlog_verify(const struct rlog *l, const uint8_t *p, size_t n, int64_t offset);
 bool rlog_has_snapshot(const struct rlog *l, struct rlog_point id);
-uint32_t rlog_mark_before(const struct rlog_segment *s, int64_t offset); // or at it; 0 if there is none
-void rlog_index_batch(struct rlog_segment *s, const uint8_t *batch);     // the next one of its file
-int rlog_open_last(struct rlog *l, uint32_t flags);                      // as l->file
-// Takes note of sound batches that lie at the end of the segment's file.
+// Returns the index of the last mark at or before `offset`, or 0 if there is none.
+uint32_t rlog_mark_before(const struct rlog_segment *s, int64_t offset);
+// Adds the file's next batch to the index.
+void rlog_index_batch(struct rlog_segment *s, const uint8_t *batch);
+int rlog_open_last(struct rlog *l, uint32_t flags); // as l->file
+// Updates the state in memory for valid batches that now lie at the end of the segment's file.
 int rlog_note(struct rlog *l, struct rlog_segment *s, const uint8_t *p, size_t n);
 int rlog_append(struct rlog *l, const uint8_t *p, size_t n);
-// Replaces `out` by whole batches from the one that holds `offset` on: one, and more up to `most` bytes. It notes damage.
+// Replaces `out` by whole batches, beginning with the one that holds `offset`: at least one, and more up to `most` bytes. If the file
+// is corrupt, it sets l->damaged and takes the batches from memory if they are still there.
 int rlog_read(struct rlog *l, int64_t offset, size_t most, struct sbuf *out);
 // Replaces `out` by up to n bytes of a file.
 int rlog_read_file(const char *path, uint64_t pos, size_t n, struct sbuf *out);
-// Removes the batch that holds `offset`, and all behind it.
+// Removes the batch that holds `offset`, and all after it. Returns -EUCLEAN if that batch is committed.
 int rlog_truncate(struct rlog *l, int64_t offset);
 // Removes the last segment.
 int rlog_drop_last(struct rlog *l);
-// Removes all but the newest snapshot; the log begins anew behind it.
+// Removes all segments, and all snapshots but the newest. The log begins anew at that snapshot's offset.
 int rlog_reset(struct rlog *l);
-// `needed`: the log cannot go on without it, so it may take of the reserve. It may replace the newest one.
+// Writes a snapshot file, which may replace the newest one. `needed`: the log cannot go on without it, so it may use the reserve.
 int rlog_add_snapshot(struct rlog *l, struct rlog_point id, const void *p, size_t n, bool needed);
 int rlog_drop_snapshot(struct rlog *l); // the oldest
-// Removes old snapshots, never the newest, while all files have more than `bytes` (-1: no limit) or they were written before
-// `before_ms`; and the segments that lie before the oldest that stays.
+// Applies retention. Removes the oldest snapshot, but never the newest, while all files together have more than `bytes` (-1: no limit)
+// or that snapshot was written before `before_ms` (wall clock). The segments before the oldest remaining snapshot go too.
 int rlog_trim(struct rlog *l, int64_t bytes, int64_t before_ms);
 
 // ---- unread.c: no I/O
-void rlog_unread_add(struct rlog *l, const uint8_t *batch); // at l->end; beyond RLOG_UNREAD_MAX the oldest go
-void rlog_unread_release(struct rlog *l, int64_t end);      // the batches before `end`
-void rlog_unread_truncate(struct rlog *l);                  // to l->end
-// The *n bytes from the batch that holds `offset` to the log's end. NULL: that batch is not in memory.
+// Keeps the batch that begins at l->end. Beyond RLOG_UNREAD_MAX bytes the oldest batches are dropped.
+void rlog_unread_add(struct rlog *l, const uint8_t *batch);
+void rlog_unread_release(struct rlog *l, int64_t end); // drops the batches before `end`
+void rlog_unread_truncate(struct rlog *l);             // drops the batches from l->end on
+// Returns the *n bytes from the batch that holds `offset` to the log's end, or NULL if that batch is not in memory.
 const uint8_t *rlog_unread_from(const struct rlog *l, int64_t offset, size_t *n);
-int rlog_unread_copy(const struct rlog *l, int64_t offset, size_t most,
-                     struct sbuf *out); // as rlog_read, or -ERANGE
+// As rlog_read, but from memory. Returns -ERANGE if the batch is not there.
+int rlog_unread_copy(const struct rlog *l, int64_t offset, size_t most, struct sbuf *out);
 
 // ---- rewrite.c
-// If the result `rc` of reading that file means damage, it reports that, sets l->damaged and returns true.
+// If the result `rc` of reading `path` means that the file is corrupt or missing, reports that, sets l->damaged and returns true.
 bool rlog_note_damage(struct rlog *l, int rc, const char *path);
-// True: `rc` came from the removal of the log's directory, which is there again for another try.
+// Returns true if `rc` was caused by the removal of the log's directory, and the directory has been created again for another try.
 bool rlog_restore_dir(struct rlog *l, int rc);
-bool rlog_can_rewrite(const struct rlog *l, int64_t base); // once there is a snapshot at `base`
+// Whether rlog_rewrite is possible once there is a snapshot at `base`: all batches from there on must be in memory.
+bool rlog_can_rewrite(const struct rlog *l, int64_t base);
 int rlog_rewrite(struct rlog *l);
-int rlog_finish_rewrite(struct rlog *l); // at a start, before all else
+int rlog_finish_rewrite(struct rlog *l); // at startup, first of all: completes an interrupted rewrite
 
 // ---- reserve.c
-// True: `rc` says that the disk is full, and about `bytes` have been freed for another try.
+// Returns true if `rc` says that the disk is full, and about `bytes` of the reserve have been freed for another try.
 bool rlog_reserve_spend(struct rlog *l, int rc, size_t bytes);
-void rlog_reserve_refill(struct rlog *l, uint64_t now); // does nothing most of the time
-// As fio_write_file and fio_write, taking of the reserve if need be.
+void rlog_reserve_refill(struct rlog *l, uint64_t now); // cheap to call: it tries at most every 5 s
+// As fio_write_file and fio_write, but on a full disk they use the reserve.
 int rlog_write_file(struct rlog *l, const char *path, const void *p, size_t n);
 int rlog_write(struct rlog *l, io_file f, const void *p, size_t n, uint64_t pos, uint32_t flags);
 
 // ---- tail.c
 enum { RLOG_SLOT = 2 * IO_BLOCK };
-// 0, -EBADMSG, or -EPROTONOSUPPORT for a later version.
+// Returns 0, -EBADMSG, or -EPROTONOSUPPORT for a later version.
 int rlog_tail_parse(const uint8_t slot[RLOG_SLOT], struct rlog_tail *out);
-int rlog_tail_load(struct rlog *l); // -ENOENT: there is none
-// Only reads. Returns the number of valid slots, or -EUCLEAN for none.
+int rlog_tail_load(struct rlog *l); // opens the file and fills l->tail; -ENOENT: there is none
+// Fills l->tail without changing or keeping the file. Returns the number of valid slots, or -errno (-EUCLEAN: none is valid).
 int rlog_tail_read(struct rlog *l);
 int rlog_tail_create(struct rlog *l);
 int rlog_tail_write(struct rlog *l);
 int rlog_tail_remove(struct rlog *l);
-// Makes l->tail say that the log ends at byte `size` of that segment.
+// Makes l->tail say that the log ends at byte `size` of the segment `base`. It reads that last block, and writes nothing.
 int rlog_tail_move(struct rlog *l, int64_t base, uint64_t size);
 
 #endif

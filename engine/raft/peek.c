@@ -1,11 +1,14 @@
+// Reads the stored metadata log during startup, without moving the position of raft_read (peek.h). It passes the data records of the
+// newest snapshot to a callback, and then those of the log after it, whether committed or not. Control batches and compressed batches
+// are skipped. A read error ends the walk, and is returned.
 #include "engine/raft/peek.h"
 
 #include "engine/raft/raft_private.h"
 
 enum { READ_BYTES = 256 << 10 };
 
-// Frees the batches, and returns the offset behind them.
-static int64_t give(struct sbuf *batches, bool is_snapshot, raft_peek_fn each, void *arg)
+// Passes the batches' data records to `each`, frees the batches, and returns the offset after them.
+static int64_t deliver(struct sbuf *batches, bool is_snapshot, raft_peek_fn each, void *arg)
 {
     struct record_iter it;
     struct record r;
@@ -32,10 +35,10 @@ int raft_peek(struct raft *q, raft_peek_fn each, void *arg)
     struct rlog_point snapshot = rlog_newest_snapshot(&q->log);
     int rc = snapshot.end > 0 ? raft_snapshot_load(q, snapshot, &batches, &voters) : 0;
     if (rc >= 0)
-        (void)give(&batches, true, each, arg);
+        (void)deliver(&batches, true, each, arg);
     for (int64_t at = snapshot.end; rc >= 0 && at < q->log.end;) {
         rc = rlog_read(&q->log, at, READ_BYTES, &batches);
-        at = rc ? at : give(&batches, false, each, arg);
+        at = rc ? at : deliver(&batches, false, each, arg);
     }
     sbuf_free(&batches);
     return SL_MIN(rc, 0);

@@ -1,5 +1,11 @@
-// This file manages the connections to other controllers. Each begins with ApiVersions, and then carries one
-// request at a time.
+// The quorum's outgoing connections to other controllers: one for each voter, and one each for fetching, joining and probing.
+//
+// raft_peer_ready connects on demand, and negotiates versions with ApiVersions. A connection then carries one request at a time. The
+// completion callback only stores the response and wakes the quorum's fiber, whose next step decodes it and calls the sender's
+// function. A response is discarded if this node's role or the peer's address has changed meanwhile.
+//
+// After a timeout, a broken connection or an undecodable response, that function gets NULL. The peer then backs off, and reconnects
+// when it is next needed.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -10,7 +16,7 @@
 #include <stdlib.h>
 
 enum { PEERS = RAFT_VOTERS_MAX + 3, KEEP_BYTES = 64 << 10 };
-enum { RESPONSE_HEAD = 8 }; // its length and correlation id
+enum { RESPONSE_HEAD = 8 }; // bytes of a response's length and correlation id
 
 static struct raft_peer *peer_at(struct raft *q, uint32_t i)
 {
@@ -92,6 +98,7 @@ void raft_peer_rest(struct raft_peer *p)
     p->rest_until = raft_now(p->q) + p->q->backoff_ns * (1 + p->failures / 4);
 }
 
+// Picks the highest common version of each API from the ApiVersions response, or -1.
 static void greet(struct raft_peer *p, const struct kp_api_versions_response *m)
 {
     memset(p->versions, 0xff, sizeof(p->versions));
@@ -115,7 +122,7 @@ static const void *decode(struct raft_peer *p, struct arena *a)
     return NULL;
 }
 
-static void take_answer(struct raft *q, struct raft_peer *p, struct arena *a)
+static void take_response(struct raft *q, struct raft_peer *p, struct arena *a)
 {
     const void *m = p->rc ? NULL : decode(p, a);
     bool wanted = p->on_answer && p->role_generation == q->role_generation && !q->status.failed;
@@ -133,7 +140,7 @@ static void take_answer(struct raft *q, struct raft_peer *p, struct arena *a)
 void raft_peer_step(struct raft *q, struct raft_peer *p, struct arena *a)
 {
     if (p->answered)
-        take_answer(q, p, a);
+        take_response(q, p, a);
     else if (p->busy && raft_due(q, p->deadline))
         link_fail(&p->link, -ETIMEDOUT);
 }
@@ -155,7 +162,7 @@ void raft_peers_destroy(struct raft *q)
 {
     for (uint32_t i = 0; i < PEERS; i++) {
         struct raft_peer *p = peer_at(q, i);
-        free(p->link.in); // of a simulated process that was killed
+        free(p->link.in); // still allocated if the simulator has killed the process
         link_request_free(&p->request);
         sbuf_free(&p->answer);
     }

@@ -1,3 +1,5 @@
+// Builds a Fetch request for the metadata partition in epoch 0, without a replica id. A controller refuses it and names its own epoch,
+// so the sender learns that epoch without changing anything (probe.h).
 #include "engine/raft/probe.h"
 
 #include "engine/raft/log_private.h"

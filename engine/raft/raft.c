@@ -1,4 +1,12 @@
-// This file opens and stops the quorum, runs the fiber that takes its steps, and publishes its status.
+// This file opens and stops the KRaft quorum (raft.h), runs its fiber, and publishes its status.
+//
+// raft_open sets corrupt files aside, opens the log, and loads the voters and quorum-state. The fiber then repeats a *step* under the
+// quorum's lock: it handles the responses and requests that have arrived, and lets each part of the protocol do what is due. Between
+// steps it sleeps until raft_wake, or until the earliest time that a part has passed to raft_due. At shutdown a leader resigns, and
+// waits briefly for the voters to hear of that.
+//
+// An unrecoverable error, such as a failed write, ends in raft_fail. The node then has no role, responds to no request, and reports the
+// error in raft_status, so that its owner stops the process.
 #include "engine/raft/survey_private.h"
 
 #include <stdarg.h>
@@ -42,6 +50,7 @@ void raft_notify(struct raft *q)
         q->o.changed(q->o.arg);
 }
 
+// Derives raft_status from the internal state, wakes the fibers whose raft_wait is over, and notifies the owner of a change.
 void raft_publish(struct raft *q)
 {
     struct raft_status *s = &q->status, was = *s;
@@ -127,13 +136,16 @@ static void step(struct raft *q)
         rlog_reserve_refill(&q->log, raft_now(q));
 }
 
+// Whether the shutdown may go on. A leader that has resigned first tries to notify every voter, for a quarter of the election timeout
+// at most.
 static bool may_end(struct raft *q)
 {
     return q->role != ROLE_RESIGNED || raft_announced(q) || raft_due(q, q->role_since + q->election_ns / 4) ||
            (q->end_by && raft_due(q, q->end_by));
 }
 
-static void end(struct raft *q)
+// Rejects the pending requests, stores the last high watermark in sluice.tail, and closes connections and files.
+static void shut_down(struct raft *q)
 {
     timer_cancel(q->r, &q->timer);
     q->closed = true;
@@ -152,11 +164,11 @@ static void run(void *arg)
     struct raft *q = arg;
     raft_lock(q);
     q->led_at = q->snapshot_at = q->stats.since = raft_now(q);
-    // Whoever led in the last life never leads in that epoch again.
+    // A node that was the leader before its restart never leads in that epoch again.
     q->leader_address = voters_address(q, q->leader_id, NULL);
     bool follow = q->leader_id != q->self.key.id && q->leader_address.port;
     raft_become(q, follow ? ROLE_FOLLOWER : ROLE_UNATTACHED, q->epoch, q->leader_id);
-    if (!follow) // a pre-vote disturbs nobody
+    if (!follow) // a short deadline is harmless, because the election begins with a pre-vote
         q->deadline = raft_now(q) + raft_random(q, q->election_ns / 4);
     for (;;) {
         bool last = q->stopping;
@@ -170,7 +182,7 @@ static void run(void *arg)
             fiber_park();
         raft_lock(q);
     }
-    end(q);
+    shut_down(q);
     raft_unlock(q);
     reactor_service_stopped(q->r, &q->svc);
 }
@@ -231,7 +243,8 @@ static uint64_t duration(const struct config *c, enum cfg_key key)
     return (uint64_t)SL_MAX(cfg_int(c, key), 1) * MS;
 }
 
-// A start reads the whole log, and retention removes only whole segments. Kafka's default size is ten times its default retention.
+// A start reads the whole log, and retention removes only whole segments. Kafka's default segment size is ten times its default
+// retention, so a much smaller one is used unless the operator sets the key.
 int64_t raft_segment_bytes(const struct config *c)
 {
     enum { LEAST_ALLOWED = 8 << 20 };
@@ -261,7 +274,7 @@ static void configure(struct raft *q, const struct raft_options *o)
     q->log.file = q->log.tail_file = -1;
 }
 
-// The voters at the newest snapshot; without one, those that formatting has named.
+// Loads the voter set of the newest snapshot, or else that of the snapshot at offset 0, which formatting may have written.
 static int load_first_voters(struct raft *q, char *err, size_t cap)
 {
     char path[SL_PATH_BYTES];
@@ -307,8 +320,8 @@ int raft_open(const struct raft_options *o, struct raft **out, char *err, size_t
         raft_destroy(q);
         return rc;
     }
-    if (voters_only_self(q) && !q->rejoin.lost &&
-        q->leader_id == q->self.key.id) // it led, and was the majority
+    // If the only voter was the leader, everything on its disk is committed.
+    if (voters_only_self(q) && !q->rejoin.lost && q->leader_id == q->self.key.id)
         q->log.committed = q->log.end;
     raft_publish(q);
     *out = q;

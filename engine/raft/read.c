@@ -1,11 +1,16 @@
-// This file delivers committed records to the reader. Bytes are read under the lock and handed out without
-// it, so that a slow reader holds up neither fetches nor votes. Batches in memory are read without waiting for it.
+// raft_read: delivers the metadata log's committed records to the *reader*, the one fiber that applies them.
+//
+// A reader that is behind the newest snapshot first gets that snapshot, and then the batches after it up to the high watermark. Bytes
+// are loaded under the quorum's lock, from memory if possible, and delivered without it, so that a slow reader holds up neither fetches
+// nor votes. Batches that are in memory are even loaded while another fiber holds the lock. Control batches are skipped.
+//
+// An error from a callback ends the call. An unreadable file, a malformed record or a compressed batch fails the quorum.
 #include "engine/raft/raft_private.h"
 
 enum { READ_BYTES = 256 << 10 };
 
-// `offset`: of every record; -1: each has its own.
-static int give_batch(struct raft *q, const struct raft_reader *to, const uint8_t *p, int64_t offset)
+// `offset` is reported for every record, as in a snapshot; with -1 each record has its own. Records below read_end are skipped.
+static int deliver_batch(struct raft *q, const struct raft_reader *to, const uint8_t *p, int64_t offset)
 {
     struct record_iter it;
     struct record r;
@@ -28,12 +33,12 @@ static int give_batch(struct raft *q, const struct raft_reader *to, const uint8_
     return raft_check_disk(q, rc ? -EUCLEAN : 0);
 }
 
-static int give_snapshot(struct raft *q, const struct raft_reader *to, struct rlog_point id)
+static int deliver_snapshot(struct raft *q, const struct raft_reader *to, struct rlog_point id)
 {
     const uint8_t *p = (const uint8_t *)q->reading.data, *stop = p + q->reading.len;
     int rc = to->reset(to->arg, id.end);
     for (; !rc && p < stop; p += batch_size(p))
-        rc = give_batch(q, to, p, id.end - 1);
+        rc = deliver_batch(q, to, p, id.end - 1);
     if (rc)
         return rc;
     q->status.read_end = id.end;
@@ -43,11 +48,11 @@ static int give_snapshot(struct raft *q, const struct raft_reader *to, struct rl
     return 0;
 }
 
-static int give_log(struct raft *q, const struct raft_reader *to, int64_t committed)
+static int deliver_log(struct raft *q, const struct raft_reader *to, int64_t committed)
 {
     const uint8_t *p = (const uint8_t *)q->reading.data, *stop = p + q->reading.len;
     for (; p < stop && batch_base_offset(p) + batch_last_offset_delta(p) < committed; p += batch_size(p)) {
-        int rc = give_batch(q, to, p, -1);
+        int rc = deliver_batch(q, to, p, -1);
         if (rc)
             return rc;
         q->status.read_end = batch_base_offset(p) + batch_last_offset_delta(p) + 1;
@@ -58,6 +63,7 @@ static int give_log(struct raft *q, const struct raft_reader *to, int64_t commit
     return 0;
 }
 
+// A snapshot that was just fetched from the leader is taken from memory.
 static int load_snapshot(struct raft *q, struct rlog_point id)
 {
     struct voter_set voters;
@@ -74,7 +80,8 @@ static int load_batches(struct raft *q, int64_t from)
     return rc == -ERANGE ? rlog_read(&q->log, from, READ_BYTES, &q->reading) : rc;
 }
 
-// What is committed and on this disk does not change, whatever the holder of the lock is writing.
+// Loads the next batches from memory while another fiber holds the lock, and returns whether that was possible. It is safe because
+// committed records do not change, whatever that fiber is writing.
 static bool load_beside_write(struct raft *q)
 {
     int64_t from = q->status.read_end;
@@ -94,7 +101,7 @@ static int read_some(struct raft *q, const struct raft_reader *to)
         rc = raft_check_disk(q, load_batches(q, from));
     raft_unlock(q);
     if (!rc && from < committed)
-        rc = from < id.end ? give_snapshot(q, to, id) : give_log(q, to, committed);
+        rc = from < id.end ? deliver_snapshot(q, to, id) : deliver_log(q, to, committed);
     return rc;
 }
 
@@ -105,7 +112,7 @@ int raft_read(struct raft *q, const struct raft_reader *reader)
     int rc = s->failed;
     while (!rc && s->read_end < goal && s->read_end > before) {
         before = s->read_end;
-        rc = load_beside_write(q) ? give_log(q, reader, s->high_watermark) : read_some(q, reader);
+        rc = load_beside_write(q) ? deliver_log(q, reader, s->high_watermark) : read_some(q, reader);
         sbuf_free(&q->reading);
     }
     raft_publish(q);

@@ -1,8 +1,9 @@
-// A lost quorum is recovered by one control batch that names the survivor as the only voter.
+// `sluice recover-quorum`: recovers a metadata quorum that has lost its majority. It appends one control batch to a stopped
+// controller's log, which names that survivor as the only voter, and marks the whole log committed. A crash leaves all of that or nothing.
 //
 // Other nodes may hold records that the survivor lacks, and may come back. So the batch's epoch leaps far ahead of any that they can
-// reach, and the leap shows them what has happened, also after the batch itself has gone into a snapshot. A node whose log ends
-// before the leap does not stand for election, and follows only if its log is a prefix of the leader's. Otherwise it stops.
+// reach. The leap shows them what has happened, even after the batch itself has gone into a snapshot. A node whose log ends before the
+// leap does not stand for election, and follows only if its log is a prefix of the leader's. Otherwise it stops (follow.c).
 #include "engine/raft/recover.h"
 
 #include "engine/raft/raft_private.h"
@@ -41,7 +42,8 @@ int raft_recover(struct raft *q)
     rc = rc ? rc : batch_builder_finish(&q->builder, &o, NULL, &batch, &n);
     if (rc)
         return rc;
-    // sluice.tail takes both at once. The next start finds the epoch in the log, so quorum-state needs no change.
+    // One write of sluice.tail stores both the new end and the high watermark. The next start finds the epoch in the log, so
+    // quorum-state needs no change.
     q->log.committed = q->log.end + q->builder.count;
     rc = rlog_append(&q->log, batch, n);
     return rc ? rc : raft_rejoin_end(q, RAFT_LOST_VOTES | RAFT_LOST_RECORDS);

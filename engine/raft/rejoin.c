@@ -1,18 +1,20 @@
-// This file keeps a voter that has lost metadata out of elections, until its promises hold again.
+// A voter that has lost metadata files may have forgotten a vote, or records that it acknowledged. This file keeps it out of elections
+// until it has *rejoined*, that is, until that can do no harm. The loss is stored, so it outlasts a restart.
 //
-// Lost votes. It may have voted in an epoch that it has forgotten. So it must not vote there again, nor help the leader of an earlier
-// epoch to commit. It fetches without its id, and asks the voters for their epochs. The candidate knows that epoch, so responses from
-// all are enough. Once every candidacy from before has ended, so is one response from each majority that can have elected somebody.
+// Lost votes (quorum-state). The node may have voted in an epoch that it has forgotten. It must not vote in that epoch again, nor help
+// the leader of an earlier epoch to commit. So it fetches without its node id, and asks the voters for their epochs. The candidate that
+// got its vote knows that epoch, so responses from all voters are enough. Once every earlier candidacy must have ended, so is one
+// response from each majority that can have elected somebody.
 //
-// Lost records. A fetch under its id replaces what the leader remembers of its log. So the high watermark of the response covers all
-// that was committed with its help, and it has rejoined when it has that much.
+// Lost records. A fetch under the node's id replaces what the leader remembers of its log. So the high watermark in the response covers
+// all that was committed with its help, and the node has rejoined when its log reaches that offset.
 //
 // Lost everything. A directory with only meta.properties looks like a new one, but keeps the directory id of its voter. So no empty
 // node votes in a quorum that has committed anything, and one that fetches the log in pieces counts as having lost records.
 //
-// Two files of one line lie beside the log's directory, so that they outlast its removal:
+// Two files of one line lie beside the log's directory, so that they outlast its removal. A failure to write them fails the quorum.
 //   sluice.quorum  "sole voter" or "with others". It exists from before the node's first vote or acknowledgement.
-//   sluice.rejoin  what is lost: "votes", "records", or anything else for both. It is removed when nothing is.
+//   sluice.rejoin  what is lost: "votes", "records", or anything else for both. It is removed when the node has rejoined.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -28,7 +30,7 @@ static const char *const LOSSES[LINES] = {
     [RAFT_LOST_VOTES] = "votes\n", [RAFT_LOST_RECORDS] = "records\n", [LOST_BOTH] = "votes and records\n"};
 
 // ---- the files ------------------------------------------------------------------------------------------------------------
-// The index of the file's line, or `other`; 0 without a file; or -errno.
+// Returns the index of the file's content in `lines`, `other` for any other content, 0 if there is no file, or -errno.
 static int load_line(const char *dir, const char *name, const char *const lines[LINES], int other)
 {
     char path[SL_PATH_BYTES];
@@ -42,7 +44,7 @@ static int load_line(const char *dir, const char *name, const char *const lines[
     return rc == -ENOENT ? 0 : rc ? rc : found;
 }
 
-// NULL removes the file.
+// Durably replaces the file's content by `line`. NULL removes the file.
 static int store_line(struct raft *q, const char *name, const char *line)
 {
     char path[SL_PATH_BYTES];
@@ -74,7 +76,7 @@ int raft_rejoin_load(const char *dir, struct raft_rejoin *out)
 
 void raft_membership_store(struct raft *q)
 {
-    // A log that is fetched again may pass through a time when this node was alone.
+    // A log that is being fetched again may show an old voter set in which this node was alone.
     bool alone = voters_only_self(q) && !(q->rejoin.lost & RAFT_LOST_RECORDS);
     enum raft_membership now = alone ? MEMBER_SOLE_VOTER : MEMBER_WITH_OTHERS;
     if (now == q->rejoin.membership || !q->epoch || q->status.failed)
@@ -121,14 +123,15 @@ void raft_rejoin_fetched(struct raft *q)
 }
 
 // ---- lost everything ------------------------------------------------------------------------------------------------------
-// A directory that was formatted as a voter has more than meta.properties, and its quorum may have begun without it.
+// Whether the directory may have had only meta.properties. One that was formatted as a voter has more, and is not suspected, since its
+// quorum may have begun without it.
 static bool is_blank(const struct raft *q)
 {
     return !q->log.end && !q->sets_n && !q->is_static;
 }
 
-// Until the first commit a log has one record for each leader, and two that name the voters. So beyond those a majority has a log,
-// and can elect without the empty nodes.
+// Whether a log with this end proves that something was committed. Until the first commit a log has at most one record for each leader,
+// and two that name the voters. Beyond those a majority has a log, and can elect without the empty nodes.
 static bool shows_commit(struct rlog_point end)
 {
     return end.end > end.epoch % RAFT_RECOVERY_LEAP + 2;
@@ -157,12 +160,13 @@ int32_t raft_fetcher_id(const struct raft *q)
     return q->rejoin.lost & RAFT_LOST_VOTES && !SL_CANARY(QUORUM_LOST_EPOCH_COUNTS) ? -1 : q->self.key.id;
 }
 
-// The longest deadline that raft_become gives.
+// This is the longest deadline that raft_become gives.
 uint64_t raft_candidacy_limit(const struct raft *q)
 {
     return 2 * q->election_ns + 9 * q->fetch_ns;
 }
 
+// Handles a voter's response with its epoch. The voter *vouches* if it names a leader, and was asked after all earlier candidacies ended.
 static void on_epoch(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_fetch_response *m = response;
@@ -190,6 +194,8 @@ static void ask_epoch(struct raft *q, uint32_t voter)
     raft_peer_send(&q->peers[voter], KEY_FETCH, &probe.request, on_epoch);
 }
 
+// Asks the other voters, the *witnesses*, for their epochs. Returns true when all have responded, or when those that have not vouched
+// are too few to form a majority with this node.
 static bool knows_epoch(struct raft *q)
 {
     bool unformed = !voters_now(q)->n && voters_by_id(&q->named, q->self.key.id);

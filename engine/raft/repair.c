@@ -1,5 +1,13 @@
-// A node whose metadata files are damaged keeps its role, and writes all of them again from memory: a snapshot of the reader's state,
-// the batches behind it (unread.c), and quorum-state. It needs no other node for that.
+// Repairs corrupt or missing metadata files on a running node. The node keeps its role and needs no other node, because it has the
+// whole log in memory: the state of the *reader*, which applies the committed records, and the batches after that (unread.c).
+//
+// When a read or the scrubber has marked the log as damaged, this file notifies the reader once a second. The reader calls
+// raft_snapshot, which writes a snapshot between raft_repair_begin and raft_repair_finish. The latter replaces the segments (rewrite.c)
+// and the small files.
+//
+// If the snapshot cannot be written, or the batches are no longer all in memory, the repair is tried again a second later. A failure in
+// raft_repair_finish fails the quorum. A leader resigns if fetches keep meeting the corruption for a fetch timeout, or if the reader
+// cannot get to the repair because it has waited six fetch timeouts for a commit.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -7,9 +15,9 @@
 #include "engine/log/format/textfiles.h"
 
 enum {
-    RETRY_MS = 1000,
-    REST_MS = RETRY_MS + 500, // a reader that is busy at first gets a second turn
-    FAILED_READ_MS = 3500,
+    RETRY_MS = 1000,          // between two attempts at a repair
+    REST_MS = RETRY_MS + 500, // fetches read no files for this long, so a busy reader gets a second chance
+    FAILED_READ_MS = 3500,    // allowance for one read of a bad sector
 };
 
 bool raft_repair_due(const struct raft *q)
@@ -17,7 +25,8 @@ bool raft_repair_due(const struct raft *q)
     return q->log.damaged && raft_now(q) >= q->repair.retry_at && !SL_CANARY(QUORUM_DAMAGE_STAYS);
 }
 
-// The reader cannot write a snapshot while it is in raft_wait. With an arbiter that is away, a leader waits there without limit.
+// Whether the reader has waited too long in raft_wait, where it cannot write a snapshot. In a cluster with ZooKeeper, a
+// leader would wait there without limit while ZooKeeper is down.
 static bool is_blocked(struct raft *q)
 {
     if (!q->log.damaged || list_empty(&q->waiters) || q->repair.committed != q->log.committed)
@@ -28,7 +37,7 @@ static bool is_blocked(struct raft *q)
 
 void raft_repair_step(struct raft *q)
 {
-    // The reader declines while its state is in the middle of a transaction.
+    // The notification is repeated, because the reader declines while it is inside a metadata transaction.
     if (q->log.damaged && raft_due(q, SL_MAX(q->repair.retry_at, q->repair.remind_at))) {
         q->repair.remind_at = raft_now(q) + RETRY_MS * MS;
         raft_publish(q);
@@ -44,19 +53,20 @@ void raft_repair_step(struct raft *q)
 void raft_cannot_serve(struct raft *q)
 {
     uint64_t now = raft_now(q);
-    // A follower that is refused gives its leader up for a while.
+    // A follower that is refused stops fetching from its leader for a while, so a series of failures may have long pauses.
     if (q->repair.unable_since < q->role_since ||
         now > q->repair.unable_at + q->fetch_ns + 2 * q->election_ns + (REST_MS + FAILED_READ_MS) * MS)
         q->repair.unable_since = now;
     q->repair.unable_at = now;
 }
 
-// Reading a bad sector holds the lock for seconds, in which more fetches queue up. The repair would never get its turn.
+// Reading a bad sector holds the lock for seconds, in which more fetches queue up. Without a pause the repair would never get the lock.
 bool raft_avoids_disk(const struct raft *q)
 {
     return q->log.damaged && raft_now(q) < q->repair.unable_at + REST_MS * MS;
 }
 
+// Writes partition.metadata and quorum-state again.
 static int write_small_files(struct raft *q)
 {
     char path[SL_PATH_BYTES];

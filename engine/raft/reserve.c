@@ -1,14 +1,15 @@
-// sluice.reserve keeps space for the metadata log, beside its directory. It has allocated blocks, but no
-// content and no format.
+// The file sluice.reserve keeps disk space for the metadata log, beside its directory. It has allocated blocks, but no content.
 //
-// A node whose disk is full has to go on applying metadata: that is how it hands its partitions over, and learns of the deletions
-// that free the disk. The reserve is given up in small pieces, since whatever filled the disk takes what is left of each.
+// A node whose disk is full has to go on applying metadata: that is how it hands its partitions over, and learns of the deletions that
+// free the disk. So after ENOSPC or EDQUOT the reserve is shortened, and the write is repeated. It is given up in small pieces, since
+// whatever filled the disk takes what is left of each. When nothing is left, the write's error is returned. Every 5 s the quorum tries
+// to grow the reserve back to its full size.
 #include "engine/raft/log_private.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 
-enum { SLACK = 16 << 10 }; // for directory entries and extents
+enum { SLACK = 16 << 10 }; // extra bytes in each piece, for directory entries and the file system's extents
 static const uint64_t REFILL_NS = 5ull * 1000 * 1000 * 1000;
 
 static io_file reserve_open(struct rlog_reserve *r, uint32_t flags)
@@ -38,7 +39,7 @@ bool rlog_reserve_spend(struct rlog *l, int rc, size_t bytes)
     return !rc && had;
 }
 
-// Not synced: what a power cut takes is allocated again. Errors are left to the log's own writes to find.
+// The file is not synced, since what a power failure takes is allocated again. Errors are ignored; the log's own writes will find them.
 void rlog_reserve_refill(struct rlog *l, uint64_t now)
 {
     struct rlog_reserve *r = &l->reserve;

@@ -1,10 +1,13 @@
-// This file replaces the files of a damaged log by its newest snapshot and one segment, which has the batches behind that snapshot.
-// The log keeps its end at every step:
+// The file operations that repair a corrupt metadata log on a running node (repair.c decides when). The log's files are replaced by its
+// newest snapshot, at offset BASE, and one segment with the batches after it, which come from memory. sluice.tail (the *tail*) records
+// the log's last segment and end, and a crash at any step leaves that end intact:
 //
-//   1. The batches are written to BASE.log.part. A start removes that file, unless sluice.tail names BASE.
-//   2. sluice.tail is replaced by one that names BASE. From here on a start takes the remaining steps.
+//   1. The batches are written to BASE.log.part. A start removes that file, unless the tail names BASE.
+//   2. The tail is replaced by one that names BASE. From here on a start takes the remaining steps (rlog_finish_rewrite).
 //   3. All segments, and the snapshots before BASE, are removed.
 //   4. BASE.log.part becomes BASE.log.
+//
+// An error at any step is returned, and fails the quorum. This file also notes corruption, and restores a log directory that was removed.
 #include "engine/raft/log_private.h"
 
 #include "engine/base/canary.h"
@@ -35,7 +38,7 @@ bool rlog_restore_dir(struct rlog *l, int rc)
     struct io_stat st;
     if (rc != -ENOENT)
         return false;
-    // Without that file the disk is not mounted, or all of it is lost.
+    // Without meta.properties the disk is not mounted, or all of it is lost. Then nothing is created.
     (void)snprintf(path, sizeof(path), "%.*s/meta.properties", (int)(strrchr(l->dir, '/') - l->dir), l->dir);
     if (fio_stat(path, &st) || fio_mkdir(l->dir, 0700))
         return false;
@@ -81,6 +84,7 @@ static int swap_files(struct rlog *l)
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
+// Makes the state in memory describe the new files: the newest snapshot, and one segment with the `n` bytes at `p`.
 static void index_anew(struct rlog *l, const uint8_t *p, size_t n)
 {
     l->snapshots[0] = rlog_newest_snapshot(l);
@@ -123,6 +127,7 @@ int rlog_rewrite(struct rlog *l)
     return rc ? rc : rlog_open_last(l, 0);
 }
 
+// What a directory listing shows: a segment of step 1, and index files, which mean that another program had the log last.
 struct traces {
     bool part, foreign;
 };
@@ -142,12 +147,12 @@ int rlog_finish_rewrite(struct rlog *l)
     struct io_stat st;
     int rc = fio_listdir(l->dir, find_traces, &t);
     if (!rc && t.part && !t.foreign && !SL_CANARY(QUORUM_REWRITE_UNFINISHED)) {
-        rc = fio_sync_dir(l->dir); // a killed process may only have renamed the tail
+        rc = fio_sync_dir(l->dir); // a killed process may have renamed the tail without syncing
         rc = rc ? rc : rlog_tail_load(l);
         (void)rlog_close(l);
         part_path(l, l->tail.base, part);
         rc = rc ? rc : fio_stat(part, &st);
         rc = rc ? rc : swap_files(l);
     }
-    return rc == -ENOENT || rc == -EUCLEAN ? 0 : rc; // the rest of the start judges those
+    return rc == -ENOENT || rc == -EUCLEAN ? 0 : rc; // rlog_open deals with a missing or corrupt tail
 }

@@ -1,7 +1,14 @@
-// This file carries out the survey's decision at startup. It keeps the newest sound snapshot and the sound log
-// after it. What it takes out stays in the directory as NAME.N.damaged, which nothing reads or deletes.
+// At startup, this file takes corrupt files out of the metadata log, so that rlog_open accepts the rest. It acts on the *survey*
+// (survey.c), a read-only check that finds the newest valid snapshot and the valid log after it.
 //
-// A loss is stored first. After a crash at any later step, the next survey keeps the same records.
+//   1. If votes or records are lost, that is stored first (rejoin.c), which keeps the node from voting until it has caught up.
+//   2. Corrupt small files and snapshots are *set aside*: renamed to NAME.N.damaged, which nothing reads or deletes.
+//   3. So are the segments after the valid part. The segment in which it ends is copied aside, and later truncated.
+//   4. If there is corruption below the snapshot, the batches from the snapshot on are copied to a new first segment.
+//   5. sluice.tail (the *tail*) is written with the new end. After step 4, the old segments below the snapshot are set aside.
+//
+// After a crash at any step, the next survey keeps the same records. The start fails on an I/O error, or if the survey refuses it, as
+// when the only voter has lost records.
 #include "engine/raft/survey_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -12,6 +19,7 @@
 
 enum { ASIDE_BYTES = SL_PATH_BYTES + 32 };
 
+// Finds the first name PATH.N.damaged that is free.
 static int aside_path(const char *path, char out[ASIDE_BYTES])
 {
     struct io_stat st;
@@ -23,7 +31,7 @@ static int aside_path(const char *path, char out[ASIDE_BYTES])
     return rc == -ENOENT ? 0 : rc;
 }
 
-// The file in hand.
+// Durably sets the file s->path aside.
 static int set_aside(struct survey *s)
 {
     char to[ASIDE_BYTES];
@@ -44,7 +52,7 @@ static int set_segments_aside(struct survey *s, uint32_t from, uint32_t to)
     return rc;
 }
 
-// Makes a file of a segment's bytes from `pos` on, atomically.
+// Atomically creates the file `to` with a segment's bytes from `pos` on.
 static int copy_segment(struct rlog *l, struct survey *s, uint32_t segment, uint64_t pos, const char *to)
 {
     char part[SL_PATH_BYTES];
@@ -65,6 +73,7 @@ static int copy_segment(struct rlog *l, struct survey *s, uint32_t segment, uint
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
+// Step 3: sets aside what follows the valid part of the log.
 static int set_end_aside(struct rlog *l, struct survey *s)
 {
     char to[ASIDE_BYTES];
@@ -76,7 +85,8 @@ static int set_end_aside(struct rlog *l, struct survey *s)
     return rc ? rc : copy_segment(l, s, s->to.segment, 0, to);
 }
 
-// Stores the end of what is kept. rlog_open truncates the segment there, but it ignores the tail of a foreign log.
+// Stores the end of what is kept in the tail. rlog_open truncates the segment there. But it ignores the tail of a foreign log, one that
+// Kafka or a standalone broker had last, so such a log is truncated here. `split`: step 4 has made a new first segment.
 static int store_end(struct rlog *l, struct survey *s, bool split)
 {
     bool moved = !s->keeps_log || (split && s->to.segment == s->from.segment);
@@ -98,7 +108,8 @@ static int store_end(struct rlog *l, struct survey *s, bool split)
     return rc;
 }
 
-// Before the tail moves beyond its one slot: the survey has read that slot's block, and perhaps unsynced batches.
+// With only one valid slot in the tail, the survey has read that slot's copy of a block, and perhaps batches that were never synced.
+// This makes both durable in the segment, before the tail moves beyond them.
 static int settle_segment(struct rlog *l, struct survey *s, int64_t base)
 {
     const struct rlog_tail *t = &s->files.tail;
@@ -121,7 +132,8 @@ static bool is_segment(void *arg, const struct io_dirent *e)
     return file_name_offset(e->name) >= 0 && text_ends_with(e->name, ".log");
 }
 
-// Unlike rlog_finish_rewrite this deletes nothing: the old files may have what is damaged in the new ones.
+// Finishes an interrupted repair (rewrite.c). Unlike rlog_finish_rewrite it deletes nothing, because the old files may have what is
+// corrupt in the new ones.
 static int name_rewritten(struct survey *s)
 {
     const struct rlog *l = &s->files;
@@ -161,7 +173,7 @@ static int salvage(struct raft *q, struct survey *s)
     struct rlog *l = &q->log;
     int rc = raft_rejoin_begin(q, s->result.lost);
     rc = rc ? rc : fio_mkdir(l->dir, 0700);
-    rc = rc && rc != -EEXIST ? rc : fio_sync_dir(l->dir); // what a killed process has renamed
+    rc = rc && rc != -EEXIST ? rc : fio_sync_dir(l->dir); // for the renames of a killed process
     if (!rc && s->rewritten)
         rc = name_rewritten(s);
     if (!rc && s->state_damaged) {
@@ -183,6 +195,7 @@ static int salvage(struct raft *q, struct survey *s)
     return rc ? rc : salvage_log(l, s);
 }
 
+// Returns what the configuration says on whether there are other voters.
 static enum raft_company company_of(const struct raft *q)
 {
     if (!q->controller || q->named.n > 1)

@@ -1,4 +1,12 @@
-// See scrub.h. A file that can change is read under the lock, piece by piece, so any difference from the memory is damage.
+// Scrubs the metadata log: reads its files past the page cache, to find corruption while the node can still repair it from memory.
+// scrub.h has the interface.
+//
+// A pass checks quorum-state, sluice.tail, partition.metadata, the segments, and then the snapshots. A file that can change is read
+// under the quorum's lock, piece by piece, so any difference from the state in memory is corruption. Snapshots are read without the
+// lock, so a finding counts only if the snapshot was not removed or replaced meanwhile.
+//
+// A read that fails with EIO is tried three times. The first corrupt, unreadable or missing file ends the pass, and marks the log for
+// repair (repair.c).
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -35,7 +43,7 @@ static int read_blocks(io_file f, uint8_t *blocks, size_t n, uint64_t pos, uint6
     return (int)got;
 }
 
-// As rlog_read_file, but past the page cache. *size: of the file.
+// As rlog_read_file, but past the page cache. Sets *size to the file's size.
 static int read_disk(const char *path, uint64_t pos, size_t n, struct sbuf *out, uint64_t *size)
 {
     struct io_stat st = {0};
@@ -57,12 +65,13 @@ static int read_disk(const char *path, uint64_t pos, size_t n, struct sbuf *out,
 
 // ---- snapshots ------------------------------------------------------------------------------------------------------------
 struct snapshot_check {
-    uint64_t pos;
-    struct rlog_point next; // no CRC covers offsets and epochs
+    uint64_t pos;           // bytes that are checked
+    struct rlog_point next; // the offset and epoch that the next batch must have; no CRC covers them
     size_t wanted;          // bytes of the next read
     bool ended;             // the last batch was the footer
 };
 
+// Checks the `n` bytes that were read at c->pos. If they hold only the beginning of a large batch, the next read is made to fit it.
 static int check_batches(struct snapshot_check *c, const uint8_t *p, size_t n)
 {
     struct batch_info b;
@@ -106,7 +115,7 @@ struct pass {
     const struct raft_pace *pace;
     char path[SL_PATH_BYTES];
     struct sbuf bytes;
-    uint64_t size;  // of that file
+    uint64_t size;  // bytes of the file at `path`
     int64_t offset; // the log is checked up to here
 };
 
@@ -134,7 +143,7 @@ static int check_topic_id(struct pass *p)
                : 0;
 }
 
-// A power cut may have torn the other slot.
+// Checks only the slot that was written last, because a power failure may have torn the other.
 static int check_tail(struct pass *p)
 {
     struct rlog_tail found;
@@ -146,7 +155,8 @@ static int check_tail(struct pass *p)
     return rc || found.sequence != sequence ? -EUCLEAN : 0;
 }
 
-// From the mark at or before p->offset to a later one. The last segment may be empty.
+// Checks about PIECE bytes of a segment, from the index entry (mark) at or before p->offset to a later one, and advances p->offset.
+// That becomes INT64_MAX at the log's end. The last segment may be empty.
 static int check_piece(struct pass *p)
 {
     const struct rlog *l = &p->q->log;
@@ -171,7 +181,7 @@ static bool is_checkable(const struct raft *q)
     return q->stored.len && !q->closed && !q->status.failed && !q->log.damaged;
 }
 
-// False, here and below: the pass is over.
+// Runs one check under the lock, and then lets the scrubber pause. Returns false if the pass is over.
 static bool check_locked(struct pass *p, int (*check)(struct pass *p))
 {
     raft_lock(p->q);
@@ -181,13 +191,15 @@ static bool check_locked(struct pass *p, int (*check)(struct pass *p))
     return !rc && p->pace->after_read(p->pace->arg, p->bytes.len);
 }
 
+// Returns false if the pass is over.
 static bool check_snapshot(struct pass *p, struct rlog_point id)
 {
     struct raft *q = p->q;
     uint64_t repairs = q->repair.count;
     rlog_snapshot_path(&q->log, id, p->path);
     int rc = raft_scrub_snapshot(p->path, p->pace);
-    if (!raft_is_damage(rc) || (!id.end && rc == -ENOENT)) // only some nodes were formatted with one
+    // Only some nodes were formatted with a snapshot at offset 0.
+    if (!raft_is_damage(rc) || (!id.end && rc == -ENOENT))
         return rc != -ECANCELED;
     raft_lock(q);
     if (is_checkable(q) && repairs == q->repair.count && (!id.end || rlog_has_snapshot(&q->log, id)))

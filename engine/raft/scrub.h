@@ -1,4 +1,5 @@
-// These functions look for damage in the files of a metadata log (docs/DISKS.md). They run in a fiber on the log's reactor.
+// These functions scrub a metadata log: they read its files to find *damage*, that is, a corrupt, unreadable or missing file
+// (docs/DISKS.md). They run in a fiber on the log's reactor.
 #ifndef SLUICE_ENGINE_RAFT_SCRUB_H
 #define SLUICE_ENGINE_RAFT_SCRUB_H
 
@@ -8,9 +9,9 @@
 
 struct raft;
 
-// The scrubber's side of a pass.
+// Lets the caller limit the rate of a pass, or end it.
 struct raft_pace {
-    // Follows each read, of about 64 KiB or one batch. No lock is held, so it may wait. False ends the pass.
+    // Called after each read, of about 64 KiB or one batch. No lock is held, so it may wait. Returning false ends the pass.
     bool (*after_read)(void *arg, size_t bytes);
     void *arg;
 };
@@ -23,10 +24,10 @@ static inline bool raft_is_damage(int rc)
 // Logs and counts such a result.
 void raft_report_damage(int rc, const char *path);
 
-// Checks that a snapshot's file is whole. With `pace` it reads from the disk, and with NULL through the page cache.
-// 0, -EUCLEAN, -ECANCELED, or another -errno.
+// Checks that a snapshot's file is whole. With `pace` it reads from the disk, and with NULL through the page cache. Returns 0, -EUCLEAN
+// if the file is corrupt, -ECANCELED if `pace` has ended the check, or another -errno.
 int raft_scrub_snapshot(const char *path, const struct raft_pace *pace);
-// Compares all files of a started log with its memory. After damage raft_snapshot_due is true, and that snapshot repairs it.
+// Compares all files of a started quorum with its state in memory. After damage raft_snapshot_due is true, and that snapshot repairs it.
 void raft_scrub(struct raft *q, const struct raft_pace *pace);
 
 #endif

@@ -1,5 +1,12 @@
-// This file responds to Fetch and FetchSnapshot. A fetch at the end of the log waits for records or for a new
-// high watermark.
+// Responds to Fetch and FetchSnapshot for the metadata log.
+//
+// The leader compares a fetch's offset and epoch with its own log. If the fetcher's log is a prefix, the offset counts towards the
+// commit (lead.c), and the response has the following records. Otherwise it names a diverging epoch or a snapshot. A fetch at the end
+// of the log waits, for up to a second, for records or a new high watermark: its handler runs again in each step of the quorum's fiber.
+//
+// A node that does not lead in the request's epoch responds with an error, and with the leader that it knows. A failed read gives
+// UNKNOWN_SERVER_ERROR or SNAPSHOT_NOT_FOUND, and a corrupt file is marked for repair (repair.c). While the disk is slow, stall.c sends
+// empty responses through raft_on_fetch_without_log.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -26,7 +33,7 @@ static size_t bounded(int32_t max_bytes)
     return (size_t)SL_MIN(SL_MAX(max_bytes, 1), RAFT_BATCH_MAX);
 }
 
-// What was read into q->bytes, or the error of a response.
+// Points `out` at the bytes that were read into q->bytes. If that read has failed with `rc`, returns the Kafka error instead.
 static int16_t give_bytes(struct raft *q, int rc, struct kp_records *out)
 {
     if (!rc)
@@ -43,7 +50,7 @@ static void release_bytes(struct raft *q)
 }
 
 // ---- Fetch ----------------------------------------------------------------------------------------------------------------
-// Whether the fetcher's log is a part of ours. If not, `out` tells it to cut, or to take a snapshot.
+// Whether the fetcher's log is a prefix of this one. If not, `out` tells the fetcher to truncate, or to take a snapshot.
 static bool continues(const struct rlog *l, const fetch_in *p, fetch_out *out)
 {
     struct rlog_point newest = rlog_newest_snapshot(l),
@@ -71,7 +78,7 @@ static int read_log(struct raft *q, int64_t offset, size_t most)
                                : rlog_read(&q->log, offset, most, &q->bytes);
 }
 
-// False: it waits.
+// Fills the leader's response. Returns false if the fetch has to wait. The replica's progress is counted only in the first call.
 static bool fetch_from_leader(struct raft *q, struct raft_inbound *in, const struct raft_key *who,
                               fetch_out *out)
 {
@@ -105,6 +112,7 @@ static struct raft_key fetcher_of(const struct raft_inbound *in)
                              m->topics->partitions->replica_directory_id};
 }
 
+// Checks the request, and fills the response. Returns false if the fetch has to wait.
 static bool fetch_partition(struct raft *q, struct raft_inbound *in, fetch_out *out)
 {
     const struct kp_fetch_request *m = in->request;
@@ -115,10 +123,11 @@ static bool fetch_partition(struct raft *q, struct raft_inbound *in, fetch_out *
         out->error_code = KERR_INVALID_REQUEST;
         return true;
     }
-    // An observer may have learnt its epoch from a candidate that is gone, and could never follow this leader.
+    // An observer may have learned a later epoch from a candidate that is gone. It could never follow this leader, so the leader resigns.
     if (q->role == ROLE_LEADER && who.id >= 0 && m->cluster_id.n > 0 && p->current_leader_epoch > q->epoch &&
         p->last_fetched_epoch <= q->epoch)
         raft_resign(q, false);
+    // Before a cluster has formed, fetches show which voters are up and empty (join.c).
     struct raft_replica *r = raft_unformed(q) ? raft_replica_heard(q, &who) : NULL;
     if (r)
         r->end = p->fetch_offset;
@@ -135,19 +144,21 @@ static bool names_log(const struct kp_fetch_request *m, int16_t version)
                          : sl_uuid_eq(&m->topics->topic_id, &id);
 }
 
-// The fetch offset is not checked against the log, so it counts for no commit.
+// Fills an empty response, which only keeps the follower from starting an election. The fetch offset is not checked against the log, so
+// it counts for no commit.
 static bool fetch_nothing(struct raft *q, struct raft_inbound *in, fetch_out *out)
 {
     const struct kp_fetch_request *m = in->request;
     struct raft_key who = fetcher_of(in);
-    struct raft_replica *r = raft_replica_find(q, &who); // a new entry would move those that a handler holds
+    // No entry is added: that could move the array while a suspended handler points into it.
+    struct raft_replica *r = raft_replica_find(q, &who);
     out->error_code = leader_refusal(q, m->topics->partitions->current_leader_epoch);
     if (r && !out->error_code)
         r->fetched_at = raft_now(q);
     return true;
 }
 
-// True: the response has left.
+// Returns true if the response was sent, and false if `fill` lets the fetch wait.
 static bool respond(struct raft *q, struct raft_inbound *in,
                     bool (*fill)(struct raft *q, struct raft_inbound *in, fetch_out *out))
 {
@@ -159,7 +170,8 @@ static bool respond(struct raft *q, struct raft_inbound *in,
     int16_t refusal = raft_refusal(q, m->cluster_id, names_log(m, in->call->version));
     if (!refusal && !fill(q, in, &part))
         return false;
-    // To a voter that has lost its epoch, naming the leader vouches for this node's (rejoin.c).
+    // A voter that has lost its epoch asks without a replica id, and takes a named leader as proof that this node's epoch is reliable
+    // (rejoin.c). So only a voter that has lost nothing names one.
     bool unsure = part.error_code && fetcher_of(in).id < 0 && !q->status.voter;
     part.current_leader.leader_id = unsure ? -1 : raft_leader(q);
     part.current_leader.leader_epoch = q->epoch;
@@ -184,6 +196,7 @@ void raft_on_fetch(struct raft *q, struct raft_inbound *in)
         release_bytes(q);
 }
 
+// Notes the time of a fetch as soon as it arrives, since its handler may have to wait for this node's disk.
 void raft_on_fetch_arrival(struct raft *q, const struct raft_inbound *in)
 {
     const struct kp_fetch_request *m = in->request;
@@ -221,7 +234,8 @@ static int16_t read_piece(struct raft *q, const struct kp_fetch_snapshot_request
     if (!rlog_has_snapshot(&q->log, id) || raft_avoids_disk(q))
         return KERR_SNAPSHOT_NOT_FOUND;
     rlog_snapshot_path(&q->log, id, path);
-    // A piece cannot be checked by itself. A follower that finds later damage begins again.
+    // The follower cannot check a piece by itself, so the whole file is checked before the first. A follower that finds later
+    // corruption begins again.
     int rc = p->position || SL_CANARY(QUORUM_SNAPSHOT_UNCHECKED) ? 0 : raft_scrub_snapshot(path, NULL);
     rc = rc ? rc : fio_stat(path, &st);
     if (rlog_note_damage(&q->log, rc, path))

@@ -1,11 +1,16 @@
-// A leader writes each batch before its followers can fetch it, so every decision waits for its disk. This file reports when that disk
-// is far slower than the other voters'. docs/internals/slow-nodes.md has the rules.
+// Detects that the quorum leader's disk is far slower than the other voters'. A leader writes each batch before its followers can fetch
+// it, so every decision waits for that disk. docs/internals/slow-nodes.md has the rules.
+//
+// This node times its own appends, which count as slow from 20 ms on. As leader it also times each follower's *rounds*, from a response
+// with records to the fetch that reports them durable. If a majority without the leader is ten times faster, the callback
+// raft_options.slow decides whether the leader resigns. With ZooKeeper as the arbiter it never does, since every commit needs every voter.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
 
 enum { SLOW_MS = 20, TIMES_OTHERS = 10 };
 
+// Returns the ns that the append under way has taken so far, or 0 if there is none or it is not slow yet.
 static uint64_t slow_time(const struct raft *q)
 {
     uint64_t ns = q->slow.began ? raft_now(q) - q->slow.began : 0;
@@ -21,6 +26,7 @@ int raft_timed_append(struct raft *q, const uint8_t *batches, size_t n)
     return rc;
 }
 
+// A follower's fetch has arrived. It completes a round if its offset has advanced.
 void raft_slow_fetched(struct raft *q, struct raft_rounds *r, int64_t offset)
 {
     if (r->sent_at && offset > r->offset) {
@@ -33,7 +39,8 @@ void raft_slow_fetched(struct raft *q, struct raft_rounds *r, int64_t offset)
     r->offset = offset;
 }
 
-// Two rounds count, one on each side of this node's last append: all disks may have become slow, or have recovered, in between.
+// Whether a follower has the whole log, is fetching, and took at most a tenth of `own_ns` in its rounds. Two rounds count, one on each
+// side of this node's last append, because all disks may have become slow, or have recovered, in between.
 static bool is_faster(const struct raft *q, const struct raft_replica *r, uint64_t own_ns)
 {
     if (!r || r->rounds.count < 2 || r->rounds.offset != q->log.end ||
@@ -60,7 +67,7 @@ bool raft_slow_hands_over(struct raft *q)
     uint64_t running = slow_time(q), own = SL_MAX(running, q->slow.last_ns);
     if (raft_leader(q) != q->self.key.id || !q->o.slow || q->o.arbiter || !majority_is_faster(q, own))
         return false;
-    // The others have written only what is complete here. Unless the next append is slow too, all may have recovered.
+    // The followers were timed only on appends that are complete here. Unless the next append is slow too, all disks may have recovered.
     if (!q->o.slow(q->o.arg, q->slow.total_ns + running, running && majority_is_faster(q, q->slow.last_ns)))
         return false;
     reactor_count(q->r, METRIC_SLOW_CONTROLLER_HAND_OVERS, 1);

@@ -1,6 +1,12 @@
-// A snapshot (KIP-630) has a control batch with SnapshotHeader and, from kraft.version 1 on, KRaftVersion and
-// KRaftVoters; then batches of the reader's records; then a control batch with SnapshotFooter. Offsets count
-// from 0.
+// Encodes, checks and writes snapshots of the metadata log (KIP-630). A snapshot has a control batch with SnapshotHeader and, from
+// kraft.version 1 on, KRaftVersion and KRaftVoters; then batches of data records; then a control batch with SnapshotFooter. Its offsets
+// count from 0.
+//
+// The records come from the *reader*, the fiber that applies the log. It calls raft_snapshot when raft_snapshot_due says so. That
+// writes the file under the quorum's lock, and then applies retention, or replaces the files of a corrupt log (repair.c).
+//
+// A snapshot that cannot be written is only logged, and the next one is tried when it is due. A failure of retention or of the repair
+// fails the quorum.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -40,6 +46,7 @@ int raft_snapshot_load(struct raft *q, struct rlog_point id, struct sbuf *out, s
     return rc ? rc : raft_snapshot_check((const uint8_t *)out->data, out->len, q->self.listener, voters);
 }
 
+// Appends the builder's records to `out` as one batch, and empties the builder.
 static int put_batch(struct sbuf *out, struct batch_builder *b, struct batch_options *o, bool control)
 {
     const uint8_t *p = NULL;

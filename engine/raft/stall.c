@@ -1,15 +1,17 @@
-// This file handles a slow or hanging disk. The fiber that holds the lock waits for the disk with it, so the
-// quorum takes no steps. A timer stands in:
+// Keeps a node of the metadata quorum responsive while its disk is slow or hangs. A fiber holds the quorum's lock while it waits for
+// the disk, so no request would be handled. A timer runs for as long as the lock is held, and stands in:
 //
-//   slow     Operations complete. A leader sends empty fetch responses and a voter keeps in touch with its leader, so that there
-//            is no election: another leader would have to write to slow disks too. If slow.c finds that it would not, the leader
-//            tells its followers that it leads no more.
-//   stalled  One operation has been outstanding for 1.5 fetch timeouts. A leader tells its followers that it leads no more. Other
-//            requests get no response, as a vote could not be stored.
+//   slow     Operations complete. A leader sends empty fetch responses and a voter keeps in touch with its leader, so that there is
+//            no election: another leader would have to write to slow disks too. If slow.c finds that the other disks are far
+//            faster, the leader abdicates.
+//   stalled  One operation has been outstanding for 1.5 fetch timeouts. A leader abdicates. Other requests get no response, and
+//            their connections are closed, as a vote could not be stored. The only voter does neither.
 //
-// In both cases the node asks around for the leader, so that its broker reaches a new active controller before quorum-state is stored.
+// A leader *abdicates* by responding NOT_LEADER_OR_FOLLOWER, which makes the others elect; it resigns properly once the disk returns.
+// In both cases the node *probes* other controllers for the leader, so that its broker reaches a new active controller before
+// quorum-state is stored.
 //
-// The timer runs in the middle of any change to the log or the role. It reads no records and changes neither.
+// The timer may run in the middle of any change to the log or the role. So it reads no records, and changes neither.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -17,7 +19,7 @@
 #include "proto/gen/fetch_snapshot_request.h"
 #include "proto/gen/fetch_snapshot_response.h"
 
-enum { QUICK_TICK_MS = 25 }; // until the disk counts as stalled
+enum { QUICK_TICK_MS = 25 }; // the timer's longest period, until the disk counts as stalled
 
 static uint64_t tick_ns(const struct raft *q)
 {
@@ -43,6 +45,8 @@ static void set_stalled(struct raft *q, bool stalled)
     raft_notify(q);
 }
 
+// Deals with the queued requests, except the one whose handler is waiting for the disk. Only a leader responds to fetches, because in
+// another role the epoch may not be stored yet.
 static void serve_meanwhile(struct raft *q, struct list_node *requests)
 {
     bool unable = q->status.stalled && !voters_only_self(q);
@@ -51,8 +55,7 @@ static void serve_meanwhile(struct raft *q, struct list_node *requests)
         struct raft_inbound *in = list_entry(n, struct raft_inbound, node);
         if (in == q->in_hand)
             continue;
-        if (in->call->api != KEY_FETCH ||
-            q->role != ROLE_LEADER) { // another role's epoch may not be stored yet
+        if (in->call->api != KEY_FETCH || q->role != ROLE_LEADER) {
             if (unable)
                 raft_reply(q, in, NULL);
         } else if (raft_leader(q) < 0 || raft_now(q) >= in->since + 4 * tick_ns(q)) {
@@ -68,7 +71,8 @@ static void on_probed(struct raft *q, struct raft_peer *p, const void *response)
     if (SL_CANARY(QUORUM_SLOW_FINDS_LATE) && !q->status.stalled)
         return;
     q->next_seed++;
-    // A leader whose disk is slow too responds late, and must still hear from its voters.
+    // Without a response, probes alternate between the known leader and a search: a leader whose disk is slow too responds late,
+    // and must still hear from its voters.
     q->stall.leader_lost = m || !q->stall.leader_lost;
     if (!m || m->error_code || !RAFT_SINGLE(m))
         return;
@@ -82,8 +86,9 @@ static void on_probed(struct raft *q, struct raft_peer *p, const void *response)
     q->stall.leader = (struct raft_node){id, address};
 }
 
-// A request for a snapshot that does not exist claims no offset. Its response names the leader, who counts a sender with an id as
-// alive. With an arbiter a slow voter is better dropped: every commit waits for it.
+// Sends a FetchSnapshot for a snapshot that does not exist, which unlike a Fetch claims no offset. The response names the leader, and
+// the leader counts a sender with a replica id as alive. With ZooKeeper as the arbiter no id is sent: every commit waits for a slow
+// voter, so it is better dropped.
 static void probe(struct raft *q)
 {
     bool stalled = q->status.stalled;
@@ -149,7 +154,8 @@ void raft_unlock(struct raft *q)
     q->stall.holder = NULL;
     q->status.disk_wait_since = 0;
     set_stalled(q, false);
-    if (q->log.damaged && !q->status.damaged) { // any holder may have met it, as when it trims snapshots
+    // Any holder of the lock may have found corruption, as when it applies retention.
+    if (q->log.damaged && !q->status.damaged) {
         raft_publish(q);
         raft_wake(q);
     }
@@ -161,12 +167,14 @@ bool raft_stall_knows_leader(const struct raft *q)
     return q->stall.epoch > q->epoch || (q->stall.epoch && q->stall.epoch == q->epoch && q->leader_id < 0);
 }
 
+// In the quorum's fiber, once the disk has returned: applies what the timer has decided or learned to the role.
 void raft_stall_step(struct raft *q)
 {
     if (q->role == ROLE_LEADER && q->stall.abdicated == q->role_generation)
         raft_step_down(q, "its disk is slow or has stalled");
     if (raft_stall_knows_leader(q)) {
-        struct raft_node leader = q->stall.leader; // the prober may go on while this is stored
+        // A copy, because probes may go on while the new role is being stored.
+        struct raft_node leader = q->stall.leader;
         (void)raft_observe(q, q->stall.epoch, leader.id, &leader.address);
     }
 }

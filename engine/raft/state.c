@@ -1,11 +1,12 @@
-// This file manages role, epoch, leader and vote. The file quorum-state stores the last three
-// (engine/log/format/textfiles.h).
+// This node's role, epoch, leader and vote in the metadata quorum. Every change goes through raft_become, which stores the last three
+// in the file quorum-state (engine/log/format/textfiles.h) before any message can depend on them, and sets the new role's deadline.
+// change_is_legal has the transitions. A failed write fails the quorum. A corrupt file has been set aside before it is loaded (salvage.c).
 //
-// The file's version also says whether this directory may vote by the configuration alone. Version 0: it may; Kafka's tool has
-// formatted it, or it has caught up with a quorum of kraft.version 0. Version 1: only a voter set in the log makes it a voter.
-// Only the log ends version 0 (upgrade.c). A setting does not, because the operator may take it back.
+// The file's version also says whether this directory may vote in a *static* quorum, that is, by the configuration alone. With version
+// 0 it may: Kafka's tool has formatted it, or it has caught up with a quorum of kraft.version 0. With version 1 only a voter set in the
+// log makes it a voter. Only the log ends version 0 (upgrade.c). A setting does not, because the operator may take it back.
 //
-// The last member, "crc32c", has the checksum of the text before it as eight hex digits. Kafka ignores it, and writes none.
+// The file's last JSON member, "crc32c", has the checksum of the text before it as eight hex digits. Kafka ignores it, and writes none.
 #include "engine/raft/survey_private.h"
 
 #include "engine/base/crc32c.h"
@@ -50,16 +51,17 @@ int raft_state_read(const char *path, struct quorum_state *out)
     return rc ? rc : checked;
 }
 
+// Reads quorum-state. Without that file it makes up a state, whose version is 0 if the log has records or Kafka's tool has formatted it.
 static int read_state(struct raft *q, const char *path, bool sole_voter, struct quorum_state *s)
 {
     int rc = raft_state_read(path, s);
     if (rc != -ENOENT)
         return SL_MIN(rc, 0);
     rc = q->log.end ? 0 : find_file(q, RAFT_BOOTSTRAP_FILE);
-    if (rc == -ENOENT && !q->sets_n) // `sluice format` writes this one only with voters
+    if (rc == -ENOENT && !q->sets_n) // `sluice format` writes the first snapshot only with voters
         rc = find_file(q, RAFT_FIRST_SNAPSHOT);
     *s = (struct quorum_state){.version = (int16_t)(rc != 0), .leader_id = -1, .voted_id = -1};
-    if (q->rejoin.lost & RAFT_LOST_RECORDS) // the voter set may have been among them
+    if (q->rejoin.lost & RAFT_LOST_RECORDS) // the voter set may have been among the lost records
         s->version = 1;
     else if (q->rejoin.lost && sole_voter)
         s->voters[s->voter_count++] = q->self.key.id;
@@ -78,7 +80,7 @@ int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
     }
     q->epoch = SL_MAX(s.leader_epoch, rlog_end(&q->log).epoch);
     q->leader_id = s.leader_epoch == q->epoch ? s.leader_id : -1;
-    // A vote that is not known any more must not be given again.
+    // If the log's epoch is later than the file's, the vote in it is unknown. A vote for itself keeps the node from voting twice.
     q->voted = s.leader_epoch == q->epoch ? (struct raft_key){s.voted_id, s.voted_directory_id} : q->self.key;
     if (s.version != 0 || !raft_log_may_be_static(q))
         return 0;
@@ -90,14 +92,15 @@ int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
         sl_log(SL_WARN, "quorum",
                "this node is no voter: its metadata log has kraft.version 0, which needs "
                "controller.quorum.voters; see \"Making a static quorum dynamic\" in MIGRATION.md");
-    if (was_alone &&
-        !(by_id && q->named.n == 1)) // it grows: the others join one by one, and cannot outvote it
+    // A quorum of one that grows begins with this node alone: the others join one by one, and cannot outvote it.
+    if (was_alone && !(by_id && q->named.n == 1))
         q->unlogged.v[q->unlogged.n++] = q->self;
     else if (by_id)
         q->unlogged = q->named;
     return 0;
 }
 
+// Writes quorum-state durably, unless its text is unchanged.
 void raft_state_store(struct raft *q)
 {
     char path[SL_PATH_BYTES];
@@ -164,8 +167,9 @@ static void log_change(struct raft *q, enum raft_role role, int32_t epoch, int32
         sl_log(SL_INFO, "quorum", "node %d leads the metadata log epoch=%d", leader_id, epoch);
 }
 
-// A voter stores twice before it responds, and the winner once more. Their disks are likely to be as slow as this one, unless it hung.
-// Only its silence shows that a voter is slower still.
+// Returns the ns that are added to an election's timeouts for slow disks. A voter stores quorum-state twice before it responds, and the
+// winner once more. Their disks are likely to be as slow as this one, which took `store_ns`, unless this one hung. Only a voter's
+// silence shows that it is slower still, so candidacies with too few responses add more.
 static uint64_t slack_for(const struct raft *q, uint64_t store_ns)
 {
     if (SL_CANARY(QUORUM_HASTY_ELECTION))
@@ -211,7 +215,7 @@ bool raft_observe(struct raft *q, int32_t epoch, int32_t leader_id, const struct
 {
     struct raft_address at = voters_address(q, leader_id, hint);
     bool other = leader_id >= 0 && leader_id != q->self.key.id && at.port;
-    // A voter that has given its leader up goes back only when its pre-vote has failed.
+    // A voter that has timed out on its leader returns to it only when its pre-vote has failed.
     bool news = q->leader_id < 0 || (q->leader_id == leader_id && q->role == ROLE_UNATTACHED);
     if (other && (epoch > q->epoch || (epoch == q->epoch && news))) {
         q->leader_address = at;
@@ -220,7 +224,7 @@ bool raft_observe(struct raft *q, int32_t epoch, int32_t leader_id, const struct
     }
     if (epoch <= q->epoch)
         return false;
-    // A candidate that cannot win must not keep those waiting who can.
+    // The old deadline stays, so that a candidate that cannot win does not keep postponing the elections of those that can.
     uint64_t deadline = q->role == ROLE_LEADER ? UINT64_MAX : q->deadline;
     raft_become(q, ROLE_UNATTACHED, epoch, -1);
     q->deadline = SL_MIN(q->deadline, deadline);
@@ -243,7 +247,7 @@ bool raft_may_stand(const struct raft *q)
         return false;
     if (raft_leapt_since(q, rlog_end(&q->log).epoch) && !SL_CANARY(QUORUM_OLD_VOTERS_STAND))
         return false;
-    // Until its removal is committed it may be the only one with that record, and nobody else could win.
+    // A removed voter may stand until its removal is committed: it may be the only node with that record, so that no other could win.
     const struct voter_set *now = voters_now(q), *before = voters_before(q, now->offset);
     return voters_have(now, &q->self.key) ||
            (!q->o.arbiter && !voters_committed(q) && before && voters_have(before, &q->self.key));

@@ -1,4 +1,6 @@
-// See stats.h. Nothing here takes the lock, or influences the quorum.
+// Collects the quorum's figures for monitoring (stats.h). Records and commit times are counted in windows of 30 s, and rates cover the
+// current window and the previous one. Everything else is read from the quorum's state when it is asked for. Nothing here takes the
+// lock, or influences the quorum.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -16,7 +18,7 @@ struct raft_window *raft_window(struct raft *q)
     return &q->stats.current;
 }
 
-// One batch is timed at a time; the controller seldom has more in flight.
+// The time to the commit is measured for one batch at a time; the controller seldom has more in flight.
 void raft_count_append(struct raft *q, int64_t from, uint64_t began)
 {
     raft_window(q)->appended += (uint64_t)(q->log.end - from);

@@ -1,5 +1,14 @@
-// This file reads the metadata log's directory, and finds what is sound, what is redundant and what is lost.
-// It changes nothing. Where it cannot prove that all acknowledged records are there, they count as lost.
+// The *survey* checks the metadata log's directory before a start, and changes nothing. It finds what is valid, what is corrupt but
+// covered by other files, and what is lost. salvage.c acts on the result.
+//
+//   1. List the files, and read quorum-state and sluice.tail (the *tail*), which says where the acknowledged records end.
+//   2. Find the newest valid snapshot.
+//   3. Walk the segments up to that snapshot's offset. Corruption there loses nothing if the log can be found again at that offset.
+//   4. Walk on over the valid batches, and compare their end with the tail.
+//   5. Decide on the *verdict*: start as usual, start after a repair, start without voting until caught up, or refuse.
+//
+// Where it cannot prove that all acknowledged records are there, they count as lost. An I/O error, or a file from a later version,
+// refuses the start. A *foreign* log is one that Kafka or a standalone broker had last; it has no valid tail.
 #include "engine/raft/survey_private.h"
 
 #include "engine/base/must.h"
@@ -12,8 +21,9 @@
 
 #define SEE "; see \"Damaged metadata on a cluster node\" in RECOVERY.md"
 
-// Of the file in hand. The first finding of the worst kind is reported.
-__attribute__((format(printf, 3, 4))) static void find(struct survey *s, uint32_t lost, const char *fmt, ...)
+// Notes a problem with the file s->path, and what it loses (RAFT_LOST_*, or 0). The first finding of the worst kind is reported.
+__attribute__((format(printf, 3, 4))) static void add_finding(struct survey *s, uint32_t lost,
+                                                              const char *fmt, ...)
 {
     char what[160];
     va_list ap;
@@ -33,6 +43,7 @@ static bool has_file(const struct survey *s, const char *name)
     return !fio_stat(path, &st);
 }
 
+// Notes whether a voter set of `n` nodes, the first of which is `first`, has this node alone.
 static void note_voters(struct survey *s, uint32_t n, int32_t first)
 {
     s->logged = n == 1 && first == s->node_id ? RAFT_COMPANY_NONE : RAFT_COMPANY_OTHERS;
@@ -52,7 +63,7 @@ static int list_files(struct survey *s)
     (void)snprintf(s->path, sizeof(s->path), "%s", l->dir);
     int rc = fio_names(l->dir, note_file, s, &l->scratch);
     if (rc == -ENOENT && s->used)
-        find(s, RAFT_LOST_RECORDS, "it is missing");
+        add_finding(s, RAFT_LOST_RECORDS, "it is missing");
     if (rc)
         return rc == -ENOENT ? 0 : rc;
     sl_sort(l->segments, l->segments_n, sizeof(*l->segments), sl_compare_i64);
@@ -77,11 +88,11 @@ static int read_state(struct survey *s)
     if (rc >= 0 && state.voter_count)
         note_voters(s, state.voter_count, state.voters[0]);
     if (s->state_damaged || (rc == -ENOENT && (s->used || s->foreign)))
-        find(s, RAFT_LOST_VOTES, "it is %s", s->state_damaged ? "damaged" : "missing");
+        add_finding(s, RAFT_LOST_VOTES, "it is %s", s->state_damaged ? "damaged" : "missing");
     return rc == -ENOENT || s->state_damaged ? 0 : SL_MIN(rc, 0);
 }
 
-// Once the tail names it, a segment that was written anew stands for all others.
+// Looks for the new segment of an interrupted repair (rewrite.c). Once the tail names it, it replaces all other segments.
 static int find_rewrite(struct survey *s)
 {
     struct rlog *l = &s->files;
@@ -97,7 +108,8 @@ static int find_rewrite(struct survey *s)
     return 0;
 }
 
-// A slot that is not valid may be torn, or may have been the newer one. Then sound batches beyond the other count too.
+// Reads the tail, and limits the list of segments to the end that it names. If one of its two slots is invalid, that slot may be torn,
+// or may have been the newer one. Then valid batches beyond the other slot's end count too.
 static int read_tail(struct survey *s)
 {
     struct rlog *l = &s->files;
@@ -108,8 +120,8 @@ static int read_tail(struct survey *s)
     s->tail_damaged = rc == -EUCLEAN;
     s->drops_end = s->tail_damaged || (rc == -ENOENT && s->used && !s->foreign);
     if (s->drops_end)
-        find(s, RAFT_LOST_RECORDS, "it is %s, so the log's end is not known",
-             s->tail_damaged ? "damaged" : "missing");
+        add_finding(s, RAFT_LOST_RECORDS, "it is %s, so the log's end is not known",
+                    s->tail_damaged ? "damaged" : "missing");
     if (!s->has_tail) {
         l->tail.committed = 0;
         return rc == -ENOENT || s->tail_damaged ? 0 : rc;
@@ -123,7 +135,7 @@ static int read_tail(struct survey *s)
         l->segments[i].size = l->tail.size;
         rlog_segment_path(l, l->tail.base, s->path);
         if (s->one_slot && s->stored.membership)
-            find(s, RAFT_LOST_RECORDS, "it is truncated, and " RLOG_TAIL " is damaged");
+            add_finding(s, RAFT_LOST_RECORDS, "it is truncated, and " RLOG_TAIL " is damaged");
     }
     return rc;
 }
@@ -140,7 +152,7 @@ static int check_snapshot(struct survey *s, struct rlog_point id)
     if (rc > 0)
         note_voters(s, set.n, set.v[0].key.id);
     if (rc == -EUCLEAN)
-        find(s, 0, "it is damaged");
+        add_finding(s, 0, "it is damaged");
     return SL_MIN(rc, 0);
 }
 
@@ -183,8 +195,9 @@ int survey_read(struct survey *s, uint32_t segment, uint64_t pos, size_t n)
 }
 
 struct walk {
-    struct survey_place now;
-    // A batch's CRC does not cover its epoch. So a raised epoch is trusted only when the next batch agrees.
+    struct survey_place now; // after the last valid batch
+    // Where the log ends if corruption follows. A batch's CRC does not cover its epoch, so a batch that raises the epoch is trusted
+    // only when the next one agrees.
     struct survey_place trusted;
 };
 
@@ -193,6 +206,8 @@ static bool at_end(const struct survey *s, const struct survey_place *p)
     return p->segment + 1 == s->files.segments_n && p->pos == s->files.segments[p->segment].size;
 }
 
+// Advances the walk over the valid batches in the scratch buffer. An epoch above that of quorum-state is corrupt, unless `sluice
+// recover-quorum` has raised it.
 static void pass_batches(struct survey *s, struct walk *w, int64_t stop)
 {
     const uint8_t *p = (const uint8_t *)s->files.scratch.data;
@@ -212,7 +227,7 @@ static void pass_batches(struct survey *s, struct walk *w, int64_t stop)
     }
 }
 
-// Over sound batches, up to the offset `stop`.
+// Advances the walk over valid batches, across segments, up to the offset `stop`.
 static int walk(struct survey *s, struct walk *w, int64_t stop)
 {
     struct survey_place *now = &w->now;
@@ -237,7 +252,8 @@ static int walk(struct survey *s, struct walk *w, int64_t stop)
     return 0;
 }
 
-// Moves `p` to the next bytes of its segment that look like the header of a batch. 1: there are some.
+// Moves `p` to the next bytes of its segment that look like the header of a batch that ends at `least_end` or later. Returns 1 if there
+// are any, 0 if not, or -errno.
 static int next_header(struct survey *s, struct survey_place *p, int64_t least_end, struct batch_info *b)
 {
     uint64_t size = s->files.segments[p->segment].size;
@@ -259,7 +275,8 @@ static int next_header(struct survey *s, struct survey_place *p, int64_t least_e
     return 0;
 }
 
-// Looks beyond damage at `stuck` for the snapshot's offset, in the segment of s->from. 1: s->from is there.
+// Searches the segment of s->from for the snapshot's offset, beyond the corruption at `stuck`. Returns 1 if s->from is now there, 0 if
+// it was not found, or -errno.
 static int skip_covered(struct survey *s, const struct survey_place *stuck)
 {
     struct survey_place *p = &s->from;
@@ -269,7 +286,8 @@ static int skip_covered(struct survey *s, const struct survey_place *stuck)
     if (segment->base == s->snapshot.end)
         return 1;
     for (; (rc = next_header(s, p, s->snapshot.end, &b)) > 0; p->pos++) {
-        if (p->segment == stuck->segment && p->pos == stuck->pos) // its own offset may be what is damaged
+        if (p->segment == stuck->segment &&
+            p->pos == stuck->pos) // this header's offset may be what is corrupt
             b.base_offset = stuck->at.end;
         if (b.base_offset == s->snapshot.end)
             return 1;
@@ -281,13 +299,15 @@ static int skip_covered(struct survey *s, const struct survey_place *stuck)
     return rc;
 }
 
-// 1: nothing that was acknowledged lies after `p`.
+// Returns 1 if no acknowledged record lies after `p`, 0 if one may, or -errno. Without a tail, invalid bytes pass for a torn write only
+// in the last segment, after an unclean stop, and if no batch header follows them.
 static int is_whole(struct survey *s, struct survey_place p)
 {
     const struct rlog *l = &s->files;
     int64_t base = l->segments[p.segment].base;
     struct batch_info b;
-    if (s->has_tail) // releases without sluice.quorum began with one slot, and could tear an append beside it
+    // Releases without sluice.quorum (MEMBER_NEW) began with one valid slot, and could leave a torn append beside it.
+    if (s->has_tail)
         return (base > l->tail.base || (base == l->tail.base && p.pos >= l->tail.size)) &&
                (at_end(s, &p) || s->stored.membership == MEMBER_NEW);
     if (at_end(s, &p))
@@ -300,18 +320,19 @@ static int is_whole(struct survey *s, struct survey_place p)
     return rc < 0 ? rc : !rc;
 }
 
+// Notes the finding that the valid batches end at `p`.
 static void find_break(struct survey *s, const struct survey_place *p, uint32_t lost)
 {
     const struct rlog_segment *segment = &s->files.segments[p->segment];
     rlog_segment_path(&s->files, segment->base, s->path);
     if (p->pos < segment->size)
-        find(s, lost, "no valid batch at position %llu", (unsigned long long)p->pos);
+        add_finding(s, lost, "no valid batch at position %llu", (unsigned long long)p->pos);
     else
-        find(s, lost, "it ends at offset %lld, and what followed is missing", (long long)p->at.end);
+        add_finding(s, lost, "it ends at offset %lld, and what followed is missing", (long long)p->at.end);
     s->drops_end |= lost != 0;
 }
 
-// Sets s->from and keeps_log, if the log goes on from the snapshot.
+// Step 3. Sets s->from and s->keeps_log, if the log continues from the snapshot.
 static int read_head(struct survey *s)
 {
     const struct rlog *l = &s->files;
@@ -327,7 +348,7 @@ static int read_head(struct survey *s)
         s->keeps_log = true;
         return rc;
     }
-    // A snapshot that a whole log does not lead to was fetched to take its place.
+    // If the log is intact but does not lead to the snapshot, the snapshot was fetched from the leader to replace the log.
     rc = walk(s, &w, INT64_MAX);
     if (!rc && (w.now.at.end <= id.end || w.now.at.epoch < id.epoch))
         rc = is_whole(s, w.now);
@@ -348,8 +369,9 @@ static int read_log(struct survey *s)
         return 0;
     if (!l->segments_n || l->segments[0].base > s->snapshot.end) {
         rlog_segment_path(l, l->segments_n ? l->segments[0].base : l->tail.base, s->path);
-        find(s, RAFT_LOST_RECORDS, "%s",
-             l->segments_n ? "the log starts here, and no snapshot holds what was before" : "it is missing");
+        add_finding(s, RAFT_LOST_RECORDS, "%s",
+                    l->segments_n ? "the log starts here, and no snapshot holds what was before"
+                                  : "it is missing");
         s->drops_end = true;
         return 0;
     }
@@ -385,11 +407,11 @@ static void decide(struct survey *s)
     if (end.end < newest.end) {
         rlog_snapshot_path(&s->files, newest, s->path);
         r->finding[0] = 0;
-        find(s, RAFT_LOST_RECORDS, "it is damaged, and the log does not hold its records");
+        add_finding(s, RAFT_LOST_RECORDS, "it is damaged, and the log does not hold its records");
     }
     (void)snprintf(s->path, sizeof(s->path), "%s/" REJOIN_FILE, s->dir);
     if (s->stored.lost)
-        find(s, s->stored.lost, "the node has not rejoined since it lost metadata");
+        add_finding(s, s->stored.lost, "the node has not rejoined since it lost metadata");
     s->sole_voter = r->sole_voter = is_sole_voter(s);
     if (s->first_snapshot_damaged && !r->end && !r->lost) {
         r->verdict = RAFT_START_REFUSED;
@@ -419,7 +441,7 @@ int survey_run(struct survey *s)
     (void)snprintf(s->path, sizeof(s->path), "%s", s->dir);
     s->result.remedy = "";
     int rc = raft_rejoin_load(s->dir, &s->stored);
-    // Earlier releases left only the reserve.
+    // Earlier releases wrote no sluice.quorum, so only sluice.reserve shows that they ran here.
     s->used = (s->stored.membership || has_file(s, RESERVE_FILE)) && !SL_CANARY(QUORUM_REMOVED_IS_NEW);
     for (size_t i = 0; !rc && i < SL_ARRAY_LEN(parts); i++)
         rc = parts[i](s);
@@ -429,7 +451,7 @@ int survey_run(struct survey *s)
     }
     bool later = rc == -EPROTONOSUPPORT;
     s->result.finding[0] = 0;
-    find(s, 0, "%s", later ? "a later version wrote it" : strerror(-rc));
+    add_finding(s, 0, "%s", later ? "a later version wrote it" : strerror(-rc));
     s->result.verdict = RAFT_START_REFUSED;
     s->result.remedy = later ? "start that version" : "check the disk and the permissions" SEE;
     return rc;
@@ -453,7 +475,7 @@ int raft_survey_foreign(const char *dir, int32_t node_id, struct raft_survey *ou
 {
     struct survey s = {0};
     (void)snprintf(s.files.dir, sizeof(s.files.dir), "%s/" RAFT_TOPIC "-0", dir);
-    bool foreign = list_files(&s) || s.foreign; // the survey reports an error
+    bool foreign = list_files(&s) || s.foreign; // after an error, the full survey reports it
     survey_destroy(&s);
     *out = (struct raft_survey){.remedy = ""};
     return foreign ? raft_survey(dir, node_id, RAFT_COMPANY_UNKNOWN, out) : 0;

@@ -1,21 +1,22 @@
-// This header decides what the start of a cluster node does with its metadata log. The decision only reads,
-// so an offline tool can make it too. The rules: docs/internals/quorum.md, "Damage at startup".
+// The *survey* checks a cluster node's metadata log for corrupt and missing files, and reaches a *verdict* on what a start does with
+// it. It only reads, so an offline tool can run it too. The rules are in docs/internals/quorum.md, "Damage at startup".
 #ifndef SLUICE_ENGINE_RAFT_SURVEY_H
 #define SLUICE_ENGINE_RAFT_SURVEY_H
 
 #include "engine/base/err.h"
 
-// What a voter may have lost; a bit set.
+// What a voter may have lost, as bits: its epoch and vote (quorum-state), or records that it has acknowledged.
 enum { RAFT_LOST_VOTES = 1, RAFT_LOST_RECORDS = 2 };
 
 enum raft_verdict {
-    RAFT_START_SOUND,   // also with what a crash leaves
+    RAFT_START_SOUND,   // nothing is wrong, beyond what a crash normally leaves
     RAFT_START_REPAIRS, // the node's other files cover the damage, so nothing is lost
     RAFT_START_REJOINS, // the node starts, but needs the other voters, and does not vote meanwhile
-    RAFT_START_REFUSED, // the only voter has lost records
+    RAFT_START_REFUSED, // the start fails, as when the only voter has lost records
 };
 
-// What the configuration says. It counts only where the directory does not tell who votes.
+// Whether there are voters other than this node. As an argument it is what the configuration says, which counts only where the
+// directory does not show who votes.
 enum raft_company { RAFT_COMPANY_UNKNOWN, RAFT_COMPANY_NONE, RAFT_COMPANY_OTHERS };
 
 struct raft_survey {
@@ -32,9 +33,11 @@ struct raft_survey {
 // cannot be read or is from a later version: then a start fails too, and `finding` and `remedy` are set.
 int raft_survey(const char *dir, int32_t node_id, enum raft_company company, struct raft_survey *out);
 
-// Fiber. Only .kafka_cleanshutdown shows that the end of a log from Kafka or a standalone broker cannot be torn, and a start removes
-// that file early. So it first makes this survey, which takes any other log for sound, and after the removal stores a loss.
+// Fiber. As raft_survey, for a *foreign* log, which Kafka or a standalone broker had last; any other log is reported as sound. Only
+// .kafka_cleanshutdown shows that the end of a foreign log cannot be torn, and a start removes that file early. So the start calls this
+// first, and after the removal passes any loss to raft_store_loss.
 int raft_survey_foreign(const char *dir, int32_t node_id, struct raft_survey *out);
-int raft_store_loss(const char *dir, uint32_t lost); // durably; 0 or -errno
+// Fiber. Durably writes the RAFT_LOST_* bits to sluice.rejoin in `dir`. Returns 0 or -errno.
+int raft_store_loss(const char *dir, uint32_t lost);
 
 #endif

@@ -1,10 +1,12 @@
-// sluice.tail stores where the metadata log ends, and a copy of its last block.
+// Reads and writes the file sluice.tail, which stores where the metadata log ends, and a copy of its last block.
 //
-// An append rewrites the block in which the log ended, and a power cut may tear that block with the acknowledged records in it
-// (rule S5). So an append counts only when, after the segment was synced, a slot here names the new end and holds the new last
-// block. A start lays that block over the segment and cuts off what lies behind; anything unsound before it is damage.
+// An append rewrites the block in which the log ended, and a power failure may tear that block with the acknowledged records in it.
+// Rule S5 requires a durable copy of such a block. So an append counts only when, after the segment was synced, a slot here names
+// the new end and holds the new last block. A start writes that block over the segment and truncates what follows; anything invalid
+// before that end is corruption.
 //
-// Two slots of 8 KiB are written in turn, and the sound one with the higher sequence counts. A slot, big-endian:
+// Two slots of 8 KiB are written in turn, so a torn write leaves the other. The valid slot with the higher sequence counts. If
+// neither is valid, reading gives -EUCLEAN, and the log's end is unknown (survey.c). A slot, big-endian:
 //    0  "SLUICEQT"
 //    8  u32 CRC-32C from byte 12 to the end of the copy
 //   12  u32 version (1)
@@ -52,6 +54,7 @@ int rlog_tail_parse(const uint8_t slot[RLOG_SLOT], struct rlog_tail *out)
     return out->base < 0 || out->committed < 0 ? -EBADMSG : 0;
 }
 
+// Puts the current slot into l->tail. Returns the number of valid slots, or -errno.
 static int read_slots(struct rlog *l, io_file f)
 {
     uint8_t slots[2][RLOG_SLOT] = {0};
@@ -85,7 +88,7 @@ int rlog_tail_load(struct rlog *l)
     l->tail_file = fio_open(path, IO_RDWR, 0);
     if (l->tail_file < 0)
         return l->tail_file;
-    int rc = fio_fsync(l->tail_file, true); // a killed process may have left a slot in the page cache alone
+    int rc = fio_fsync(l->tail_file, true); // a killed process may have left a slot only in the page cache
     rc = rc ? rc : read_slots(l, l->tail_file);
     return SL_MIN(rc, 0);
 }

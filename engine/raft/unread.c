@@ -1,5 +1,9 @@
-// The batches that the reader has not applied yet are kept in memory. With the reader's state they are a whole copy of the log, so
-// damage to the files takes nothing from a running node, not even records that it has acknowledged and that are not committed.
+// Keeps the metadata log's last batches in memory, until the *reader*, the fiber that applies committed records, has passed them. With
+// the reader's state they are a whole copy of the log. So corrupt files take nothing from a running node, not even records that it has
+// acknowledged and that are not committed yet.
+//
+// The batches lie back to back in one buffer, and always reach to the log's end. Beyond RLOG_UNREAD_MAX bytes the oldest are dropped,
+// and after a failed allocation all are. Reads of those then need the files, and a repair has to wait until the reader has passed them.
 #include "engine/raft/log_private.h"
 
 #include <errno.h>
@@ -14,7 +18,7 @@ static int64_t end_of(const uint8_t *batch)
     return batch_base_offset(batch) + batch_last_offset_delta(batch) + 1;
 }
 
-// The position of the first batch that ends behind `offset`.
+// Returns the position of the first batch that holds `offset` or a later one, or else the buffer's length.
 static size_t seek(const struct rlog_unread *u, int64_t offset)
 {
     size_t at = u->head;
@@ -23,6 +27,7 @@ static size_t seek(const struct rlog_unread *u, int64_t offset)
     return at;
 }
 
+// Frees the bytes before `head`, once they are at least half of the buffer.
 static void shrink(struct rlog_unread *u)
 {
     struct sbuf rest = {0};
@@ -43,7 +48,7 @@ void rlog_unread_release(struct rlog *l, int64_t end)
 void rlog_unread_add(struct rlog *l, const uint8_t *batch)
 {
     struct rlog_unread *u = &l->unread;
-    // What a start finds committed is read at once, and may be long.
+    // Batches that a start finds already committed are not kept: there may be many, and the reader takes them at once.
     bool wanted = l->end >= SL_MAX(l->committed, rlog_newest_snapshot(l).end);
     if (!wanted || sbuf_append(&u->bytes, batch, batch_size(batch)))
         u->head = u->bytes.len;

@@ -1,14 +1,18 @@
-// This file raises kraft.version from 0 to 1 (KIP-853). Each voter of a static quorum reports its directory id and address to each new
-// leader, which keeps them in memory. With all of them it can append KRaftVersion and Voters in one batch.
+// Raises kraft.version from 0 to 1 (KIP-853), which turns a *static* quorum, whose voters come from the configuration, into one whose
+// voters are in the log.
 //
-// That set has the nodes of the configuration, so majorities of both overlap. The batch may still be truncated, and candidates without
-// it name no directory ids. So a node remains a static voter too, until it knows that the batch is committed.
+// Each static voter reports its directory id and address to each new leader with UpdateRaftVoter, and the leader keeps them in memory.
+// When the operator asks for the upgrade, the leader appends KRaftVersion and KRaftVoters in one batch, and waits for its commit. It
+// refuses if it lacks a usable report from any voter.
+//
+// The new set has the nodes of the configuration, so majorities of both overlap. The batch may still be truncated, and candidates
+// without it name no directory ids. So a node remains a static voter too, until it knows that the batch is committed.
 #include "engine/raft/raft_private.h"
 
 #include "proto/gen/update_raft_voter_response.h"
 
 // ---- every node -----------------------------------------------------------------------------------------------------------
-// A quorum that began with a voter set has it in its first batch, or before.
+// A quorum that began with a voter set has it in its first batch, or before. A set at a later offset comes from an upgrade.
 bool raft_log_may_be_static(const struct raft *q)
 {
     if (!q->sets_n)
@@ -17,7 +21,8 @@ bool raft_log_may_be_static(const struct raft *q)
            !SL_CANARY(QUORUM_UPGRADE_IS_FINAL);
 }
 
-// Kafka 3.9 and 4.0 respond with UNSUPPORTED_VERSION, and earlier releases lack the request.
+// A leader that cannot take the report is not asked again: Kafka 3.9 and 4.0 respond with UNSUPPORTED_VERSION, and earlier releases
+// lack the request. After any other error the report is repeated.
 static void on_reported(struct raft *q, struct raft_peer *p, const void *response)
 {
     const struct kp_update_raft_voter_response *m = response;
@@ -57,7 +62,8 @@ int16_t raft_take_report(struct raft *q, const struct voter *v, bool supports_up
     return 0;
 }
 
-// NULL: there is none, its address would cut other nodes off, or the node has since fetched with another disk.
+// Returns the entry for voter `id` in the new set. Returns NULL if the voter has not reported, if other nodes could not reach its
+// address, or if it has since fetched with another directory id.
 static const struct voter *report_of(const struct raft *q, int32_t id)
 {
     if (id == q->self.key.id && voters_list_hides_self(q))

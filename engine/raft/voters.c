@@ -1,5 +1,12 @@
-// This file tracks the set of voters. The last KRaftVoters record in the log is in force, committed or not
-// (KIP-853). A log without one has the voters of the configuration (kraft.version 0), or none yet.
+// Tracks the voters of the metadata quorum, and where to reach them.
+//
+// The last KRaftVoters record in the log is in force, committed or not (KIP-853). The sets since the newest snapshot are all kept, so
+// that a truncation brings back the previous one. A log without any has the voters of the configuration (kraft.version 0), or none yet.
+// A node's address comes from ZooKeeper or the configuration if they have one, else from another node's response or the voter set. A
+// candidate that does not find a voter at its address tries the bootstrap servers instead.
+//
+// An invalid list of controllers in the configuration fails the start. A malformed record gives -EUCLEAN, and one with too many voters
+// or a later kraft.version gives -EPROTONOSUPPORT.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"
@@ -37,7 +44,7 @@ bool raft_key_fits(const struct raft_key *voter, const struct raft_key *node)
            (sl_uuid_is_zero(&voter->dir) || sl_uuid_eq(&voter->dir, &node->dir) || SL_CANARY(WIPED_VOTES));
 }
 
-// Decimal digits from `p` up to `end`, or -1.
+// Parses the decimal digits from `p` up to `end`. Returns -1 if they are not a valid int32.
 static int32_t number(const char *p, const char *end)
 {
     char *stop;
@@ -113,7 +120,7 @@ const struct raft_address *raft_leader_address_for(const struct raft *q, const s
 }
 
 // ---- the configuration ----------------------------------------------------------------------------------------------------
-// A connection to the wildcard address goes there too.
+// The wildcard address counts, since a connection to it reaches the local host too.
 static bool is_loopback(const struct raft_address *a)
 {
     return !strcasecmp(a->host, "localhost") || !strncmp(a->host, "127.", 4) || !strcmp(a->host, "::1") ||
@@ -133,7 +140,8 @@ bool voters_list_hides_self(const struct raft *q)
     return is_loopback(&q->self.address) && strcmp(q->self.address.host, cfg_controller(q->o.cfg)->host) != 0;
 }
 
-// Other nodes may have one of them first in controller.listener.names, while the cluster moves to another listener.
+// Adds this node's other controller listeners to its endpoints. While the cluster moves to another listener, other nodes may have one
+// of those first in controller.listener.names.
 static void add_further_listeners(struct raft *q)
 {
     size_t n;
@@ -180,7 +188,8 @@ int voters_configure(struct raft *q, char *err, size_t cap)
         *v = (struct voter){.key.id = node.id, .address = node.address};
         memcpy(v->listener, q->self.listener, sizeof(v->listener));
     }
-    // The others reach it as the list says, unless each node lists itself as localhost. Then only an advertised listener is left.
+    // Other nodes reach this one at its address in the list. But if it lists itself as localhost beside other hosts, only the
+    // advertised listener is usable.
     const struct voter *listed = voters_by_id(&q->named, q->self.key.id);
     if (listed && !voters_cannot_reach(q, &listed->address))
         q->self.address = listed->address;
@@ -268,8 +277,8 @@ static bool is_logged(const struct raft *q, const struct raft_address *a)
     return false;
 }
 
-// Addresses in the log change only under a leader. If a majority has moved there is none, so a candidate tries the bootstrap servers
-// in turn. A Vote names the voter's id and directory, and any other node refuses it.
+// Addresses in the log change only under a leader. If a majority has moved there is no leader, so a candidate tries the bootstrap
+// servers in turn. That is safe because a Vote names the voter's id and directory id, and any other node refuses it.
 void voters_reroute(struct raft *q, uint32_t voter, bool other_node)
 {
     const struct voter *v = &voters_now(q)->v[voter];
@@ -366,7 +375,7 @@ int voters_parse(const uint8_t *batch, const char *listener, struct voter_set *o
             rc = parse_set(r.value, listener, &a, out);
     }
     arena_free(&a);
-    out->offset = batch_base_offset(batch); // batches are committed and cut whole
+    out->offset = batch_base_offset(batch); // batches are committed and truncated whole
     return more < 0 ? -EUCLEAN : rc;
 }
 
