@@ -1,15 +1,23 @@
-// A shard's two pools, for recent records and for reads from disk, and when they give memory back: a surplus gradually, and cached
-// records as soon as the machine or a control group runs short (engine/base/cache_budget.h).
+// Creates a shard's two memory pools, and decides when they grow and shrink. The *tail pool* holds recently appended records, and the
+// *read pool* those that were read from disk. Each may borrow beyond its own size from a *lender*, a byte count that the shards share.
+//
+//   - Free memory goes back to the system gradually, on the timer `decay`.
+//   - While a pool is above its *floor*, the size that it may always keep, a timer watches the free memory of the machine and the
+//     control groups (engine/base/cache_budget.h). When that is short, cached records are dropped at once.
+//   - For a batch above half its size the tail pool grows, out of a budget for all shards (engine/log/segment/growth.h). If that has no
+//     room, the partition's appends wait.
+//
+// A pool that cannot be created stays NULL.
 #include "engine/base/cache_budget.h"
 #include "engine/log/recent.h"
 #include "engine/log/segment/cache.h"
 #include "engine/shard/shard_private.h"
 
-enum { SLABS_AHEAD = 2 };                            // perf/BUDGET.md has the reason
-enum { SHED_SLABS = 16, SHED_EXTENTS = 4096 };       // at most, of one pool in one turn
-static const uint64_t READ_MOST = UINT64_C(2) << 30; // a batch is smaller
+enum { SLABS_AHEAD = 2 }; // slabs that are faulted in before their use; perf/BUDGET.md has the reason
+enum { SHED_SLABS = 16, SHED_EXTENTS = 4096 };       // the most that one pool gives up in one turn
+static const uint64_t READ_MOST = UINT64_C(2) << 30; // the read pool may grow to this; any batch is smaller
 static const uint64_t SHED_AGAIN_NS = UINT64_C(1000) * 1000;
-// With so much headroom, no program takes it all between two slow checks.
+// With this much memory left, the check runs less often, since no program takes it all between two checks.
 static const uint64_t AMPLE_BYTES = UINT64_C(8) << 30, AMPLE_WATCH_NS = 10 * PREFAULT_WATCH_NS;
 
 static void arm(struct shard *s, struct timer *t, uint64_t after_ns)
@@ -32,12 +40,13 @@ static void decay(struct timer *t)
         on_surplus(s);
 }
 
+// A pool has grown above its floor, or wants to.
 static void on_demand(void *ctx)
 {
     struct shard *s = ctx;
     if (s->cfg.cache_budget)
         arm(s, &s->memory_check, PREFAULT_WATCH_NS);
-    on_surplus(s); // for log_env_balance
+    on_surplus(s); // the decay timer also returns loans that other shards need
 }
 
 static uint64_t shed_read(struct log_env *env)
@@ -45,7 +54,8 @@ static uint64_t shed_read(struct log_env *env)
     return cache_evict_used(env->cache);
 }
 
-// Only whole slabs go back, so more may be dropped than is due. True: there may be more to do at once.
+// Returns memory that the budget asks of the pool, and calls `drop` to evict records until slabs are free. Only whole slabs go back, so
+// more may be dropped than is due. Returns true if there may be more to do at once.
 static bool shed(struct shard *s, struct buf_pool *pool, uint64_t (*drop)(struct log_env *env))
 {
     uint64_t due = cache_budget_due(s->cfg.cache_budget, buf_pool_above_floor(pool));
@@ -76,7 +86,7 @@ static void check_memory(struct timer *t)
 }
 
 // ---- large batches (growth.h) -------------------------------------------------------------------------------------------
-// Appends that have to wait on begin their time limit anew.
+// Retries the waiting appends. Those that have to wait further begin their time limit anew.
 static void growth_changed(struct growth *g)
 {
     append_on_room(SL_CONTAINER_OF(g, struct shard, growth));
@@ -87,7 +97,8 @@ static bool evict_for_growth(struct growth *g)
     return log_env_reclaim(g->env, 1) > 0;
 }
 
-// A batch that was admitted may have reserved its memory, and then have been refused or found to be a duplicate.
+// Called before the tail pool shrinks. Returns false while an admitted large batch still waits. Otherwise it releases the logs'
+// reservations: an admitted batch may have reserved its memory, and then have been refused or found to be a duplicate.
 static bool finish_admitted(struct growth *g)
 {
     struct shard *s = SL_CONTAINER_OF(g, struct shard, growth);
@@ -105,7 +116,7 @@ static bool finish_admitted(struct growth *g)
 
 static const struct growth_owner GROWTH_OWNER = {growth_changed, evict_for_growth, finish_admitted};
 
-// The pool takes two such batches, or one beside what it holds otherwise.
+// The pool grows until it can hold two such batches, or one beside its usual contents, whichever is less.
 bool pools_admit(struct part *p, uint32_t bytes)
 {
     struct growth *g = &p->s->growth;
@@ -115,8 +126,9 @@ bool pools_admit(struct part *p, uint32_t bytes)
     return !large || p->uses_growth;
 }
 
-// ---- beginning ----------------------------------------------------------------------------------------------------------
-// `most`: what it may grow to for a large batch.
+// ---- creation -----------------------------------------------------------------------------------------------------------
+// All sizes are in bytes. `bytes` is the pool's own size, `floor` what it keeps when memory is short (0: all of `bytes`), and `most`
+// what it may grow to for a large batch.
 static struct buf_pool *pool_make(struct shard *s, uint64_t floor, uint64_t bytes, uint64_t most,
                                   struct lender *lender)
 {
@@ -149,6 +161,7 @@ void pools_create(struct shard *s)
                                  2 * (uint64_t)cfg->largest_batch + BUF_POOL_SLAB, cfg->tail_lender);
     if (s->env.tail_pool)
         growth_init(&s->growth, &GROWTH_OWNER, cfg->growth, &s->env, s->env.tail_pool);
-    uint64_t most = cfg->largest_batch ? READ_MOST : 0; // others' segments may have larger ones than may come
+    // Existing segments may have larger batches than this broker accepts.
+    uint64_t most = cfg->largest_batch ? READ_MOST : 0;
     s->env.read_pool = pool_make(s, 0, cfg->read_pool_bytes, most, cfg->read_lender);
 }

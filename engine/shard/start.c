@@ -1,4 +1,11 @@
-// See start.h.
+// Recovers or creates the logs of one log directory at startup, and gives them to their shards. start.h has the order of the calls.
+//
+// For each log, start_recover collects what the previous run has left (journal entries, Kafka's recovery point) and passes it to
+// engine/log/recover. Normally the log is finished at once. If its journal entries did not fit in memory, it waits until start_stream
+// has read the journals a second time for all such logs. With many logs, their files are synced in *bulk*, by one syncfs in start_end.
+//
+// A partition's directory with a wrong or missing topic id is renamed to -stray and kept, and the log counts as absent. Other errors
+// are returned to the caller.
 #include "engine/shard/start.h"
 
 #include "engine/base/path_sizes.h"
@@ -12,6 +19,7 @@
 enum { LOCK_WAIT_MS = 10000 };
 SL_STATIC_ASSERT(SL_LOG_DIR_MAX < sizeof((struct shard_config){0}.dir), "the longest log directory fits");
 
+// A log whose recovery has begun.
 struct start_waiting {
     struct log_recovery *recovery;
     struct shard *shard;
@@ -37,7 +45,7 @@ void start_begin(struct start *st, struct store *store, uint32_t logs, uint32_t 
     bulk_begin(&st->bulk, store, logs, bulk_logs);
 }
 
-// Under a name of its own: there may be an earlier one.
+// The new name has a random id, because an earlier stray directory of this partition may exist.
 int start_set_aside(const char *dir, const char *topic, int32_t partition)
 {
     char from[SL_PATH_BYTES], to[SL_PATH_BYTES], tail[64], unique[SL_UUID_TEXT_LEN + 1];
@@ -54,6 +62,7 @@ int start_set_aside(const char *dir, const char *topic, int32_t partition)
     return rc ? rc : fio_sync_dir(dir);
 }
 
+// Completes a log's recovery, applies the offset checkpoint files to it, and gives it to its shard.
 static int finish(struct start *st, struct start_waiting w, struct log **out, char *err, size_t cap)
 {
     struct log *l = NULL;

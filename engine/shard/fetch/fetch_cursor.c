@@ -1,21 +1,28 @@
+// Remembers for each connection at which partition its next fetch begins, so that all partitions get their turn when the shard cannot
+// serve a whole request. fetch_cursor.h says when that is needed.
+//
+// A cursor names two partitions of the last request, and how far apart they were. It applies only if the next request has both at the
+// same distance; otherwise the client has reordered them, and the fetch begins at the first. The cursors are in one hash table for all
+// shards of the reactor (the *row*). Each new cursor evicts the oldest if that is stale or the table is full. Without memory no cursor
+// is stored, which costs only fairness.
 #include "engine/shard/fetch/fetch_cursor.h"
 
 #include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
 
-// Shards do not hear of closed connections. This is the default of max.poll.interval.ms.
+// Shards do not hear of closed connections, so a cursor is stale after this time: the default of max.poll.interval.ms.
 static const uint64_t UNUSED_NS = 300ull * 1000 * 1000 * 1000;
 
 // The table iterates in the order of insertion, which is that of `set_at`.
 struct fetch_cursor {
-    uint64_t key, set_at;
-    struct part_key served, next;
-    uint32_t distance; // from `served` to `next`, in parts and around the end
+    uint64_t key, set_at;         // from key_of; ns on the reactor's clock
+    struct part_key served, next; // a partition that got records, and the first that got none
+    uint32_t distance; // from `served` to `next`, in places of the request, wrapping around its end
     UT_hash_handle hh;
 };
 
-// The pass over memory and those over the disk stop at different parts.
+// A connection has two cursors, because the pass over memory and the passes over the disk stop at different partitions.
 static uint64_t key_of(const struct shard_fetch *f)
 {
     return f->who.connection * 2 + (f->pass >= SHARD_READ_DISK);

@@ -1,4 +1,10 @@
-// See pins.h.
+// A fetch response *pins* the *extents*, the memory blocks that its records lie in, until it is sent. This file counts the pinned
+// bytes, separately for recent records, the read cache and remote records, and reports when responses hold too much of one of them.
+//
+// A response to a slow client gives its pins back early, and later asks for the same bytes with SHARD_REREAD (pins.h). They are copied
+// from memory if they are still there, and otherwise read from the segment's file in a fiber. The reply is -EAGAIN while the partition
+// is being moved or truncated, or remote bytes are not in memory; -ESTALE if the partition or the file is gone; and -EIO if the log
+// directory has failed.
 #include "engine/shard/fetch/pins.h"
 
 #include "engine/log/reread.h"
@@ -9,7 +15,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-enum { AMPLE_PART = 4 };
+enum { AMPLE_PART = 4 }; // pins are scarce above 1 / AMPLE_PART of the memory that they lie in
 
 bool pins_count(struct shard *s, const struct log_piece *pieces, uint32_t n)
 {
@@ -63,7 +69,8 @@ static void reread_file(struct files_job *job)
     part_read_ends(p);
 }
 
-// The replica's role does not matter: these bytes were right for the response when it was made.
+// Returns the result, or -EINPROGRESS if reread_file will reply. The replica's role does not matter, because these bytes were right for
+// the response when it was made.
 static int reread_start(struct part *p, struct shard_reread *q)
 {
     if (shard_failure(p->s))

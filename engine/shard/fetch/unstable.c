@@ -1,4 +1,9 @@
-// See unstable.h.
+// Estimates how many bytes become visible to read_committed consumers when the last stable offset moves (unstable.h).
+//
+// While an open transaction holds that offset below the high watermark, each advance of the high watermark is remembered as a range of
+// offsets with its bytes. When the last stable offset moves, the bytes of the ranges that it touches are returned. Every shortcut errs
+// upwards, so a waiting fetch may be read too early but never too late: beyond 16 ranges the smallest neighbors are merged, and after a
+// start, a truncation or a failed allocation the size counts as UNKNOWN_BYTES.
 #include "engine/shard/fetch/unstable.h"
 
 #include <stdlib.h>
@@ -10,7 +15,7 @@ enum { RANGES_MAX = 16, UNKNOWN_BYTES = INT32_MAX };
 struct unstable {
     uint32_t n;
     struct range {
-        int64_t end, bytes;
+        int64_t end, bytes; // the offset after the range, and at least its bytes
     } ranges[RANGES_MAX];
 };
 
@@ -31,7 +36,8 @@ static void merge_smallest(struct unstable *u)
     remove_ranges(u, best, 1);
 }
 
-// A range that is passed in part counts in full, and stays.
+// Returns the bytes of the ranges that the last stable offset touches on its way from `from` to `to`, and removes those that it has
+// passed. A range that is passed in part counts in full, and stays.
 static int64_t release(struct unstable *u, int64_t from, int64_t to)
 {
     int64_t bytes = 0;

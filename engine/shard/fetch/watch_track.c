@@ -1,4 +1,12 @@
-// See watch_track_private.h.
+// Lets a consumer that keeps fetching many partitions visit only those that have changed. A *watch* is a fetch's registration at its
+// partitions (engine/shard/watch.c). A tracking watch stays registered between requests, and has a bitmap of the changed partitions.
+//
+// Each read takes that bitmap as its list of partitions to visit. The read is either for a request, or for a *push*: records that the
+// shard sends unasked when the watch fires. The sender may discard a push, so the next request visits its partitions again, and also
+// those that had an error or records. watch_track_private.h has the invariant.
+//
+// Now and then a request asks for a full pass over all partitions, which logs an error if it finds a change that was missed. A failed
+// allocation ends the process.
 #include "engine/shard/fetch/watch_track_private.h"
 
 #include <stdlib.h>
@@ -15,7 +23,7 @@ void watch_track_start(struct watch *w)
     t->signalled = true;
 }
 
-// The partitions are linked before they are read, so that no change falls between the two.
+// Moves the changed partitions into f->visited. The watch is linked to them before they are read, so that no change falls between the two.
 static void take_changed(struct shard *s, struct watch *w, struct shard_fetch *f)
 {
     bitmap_add(f->visited, w->track->changed, w->n);
@@ -29,7 +37,8 @@ static void take_changed(struct shard *s, struct watch *w, struct shard_fetch *f
     }
 }
 
-// The log start does not count, since it may move before that is signalled.
+// Whether partition `i` was rightly skipped: it has nothing to read, and the sender's last result still holds. The log start is not
+// compared, since it may move before the watch is signalled.
 static bool is_up_to_date(const struct watch *w, uint32_t i, const struct shard_fetch_part *senders)
 {
     struct log_ends e;
@@ -40,6 +49,7 @@ static bool is_up_to_date(const struct watch *w, uint32_t i, const struct shard_
            senders->fetch_offset >= (w->read_committed ? e.last_stable : e.high_watermark);
 }
 
+// For a full pass: adds all other partitions to f->visited, and logs any whose change was missed.
 static void add_unchanged(const struct watch *w, struct shard_fetch *f)
 {
     for (uint32_t i = 0; i < f->n; i++)
@@ -66,7 +76,8 @@ void watch_track_begin_request(struct shard *s, struct watch *w, struct shard_fe
         bitmap_add(f->visited, w->track->pushed, w->n);
     bitmap_clear(w->track->pushed, w->n);
     take_changed(s, w, f);
-    // A fetch that stops waiting counts for all partitions. If any byte would do, it comes here at its start or at its end, not at both.
+    // For the metrics, a fetch that stops waiting counts for all its partitions, visited or not. A fetch that any byte would satisfy
+    // comes here at its start or at its end, not at both.
     w->track->fetches += !f->watch_key || (f->watch_bytes == 1 && shard_fetch_next(f, 0) == f->n);
     if (!f->full_pass)
         return;

@@ -1,17 +1,20 @@
-// The response to an append waits for an offset. This file decides for which, and sends the response when it
-// is reached (S6).
+// Decides when an append gets its response, and advances the high watermark. Rule S6 requires that every response waits for an offset,
+// so that nothing is acknowledged that a crash could undo.
 //
-// A partition has two marks. The durable end is what this broker's own disk holds; the high watermark is what every replica
-// in sync holds, this one among them, and what consumers are shown. acks=1 waits for the first, acks=all for both.
+// The *durable end* is what this broker's own disk holds. The high watermark is what every in-sync replica holds, this one among them.
+// acks=1 waits for the first, acks=all for both, and acks=0 for nothing. An append passes through two lists of its partition:
 //
 //              durable                    replicated
-//   waiting ───────────► replicating ─────────────────► answer
+//   waiting ───────────► replicating ─────────────────► response
 //      │ acks=1, or the high watermark is there too          ▲
 //      └─────────────────────────────────────────────────────┘
-//   replicating ── the request's timeout ──► REQUEST_TIMED_OUT: the records are there, and may yet be replicated
 //
-// With write caching the log's safe end stands in for the durable one (engine/log/cached.h).
-// Without other replicas both marks move at the same moment, and nothing is ever `replicating`.
+// The shard keeps its journal writes in a queue (`inflight`), and advances each partition's durable end as they complete. With write
+// caching the log's *safe end*, up to which a kill loses nothing, stands in for the durable end (engine/log/cached.h). Without other
+// replicas both offsets move at the same moment, and nothing is ever `replicating`.
+//
+// An append whose timeout passes in `replicating` gets REQUEST_TIMED_OUT. It also gets an error if the partition is deleted, the shard
+// stops or the leadership is lost. In all those cases the records are in the log, and may yet be replicated.
 #include "engine/shard/shard_private.h"
 #include "engine/shard/fetch/unstable.h"
 
@@ -21,11 +24,13 @@
 
 #include <stdlib.h>
 
-enum { OVERDUE_LOOK_MS = 5 }; // looks for requests whose time is over come no faster
+enum { OVERDUE_LOOK_MS = 5 }; // the least time between two scans for timed-out appends
 enum { SLOW_FOLLOWER_LOG_MS = 10000 };
+// The reactor may *nap*: small appends do not wake it while the journal cannot start a write. An append that is large, replicated or
+// cached turns that off for NO_NAPS_MS.
 enum { NAP_BATCH_BYTES = 8 << 10, NO_NAPS_MS = 100 };
 
-// The ring's size is a power of two.
+// Returns the i-th oldest append that waits for the journal. The ring's size is a power of two.
 static struct inflight *inflight_at(const struct shard *s, uint32_t i)
 {
     return &s->inflight[(s->inflight_head + i) & (s->inflight_cap - 1)];
@@ -91,13 +96,15 @@ void acks_on_flushed(void *ctx, struct log *l, int64_t end_offset, uint64_t sequ
     background_start(ctx);
 }
 
+// Whether the append waits for the high watermark. During a leadership transfer acks=1 may have to, as well.
 static bool wants_all(const struct part *p, const struct shard_append_part *ap)
 {
     return ap->req->acks == -1 || (ap->req->acks == 1 && hand_over_awaits_followers(p));
 }
 
 // ---- waiting for the other replicas -----------------------------------------------------------------------------------
-// Notes in the request how long and for whom it has waited. The warning is given here, since the producer may have given up.
+// Takes the append off the list, and notes in its request how long and for which follower it has waited. A slow follower is logged
+// here, since the producer may have given up.
 static void replicating_remove(struct part *p, struct shard_append_part *ap)
 {
     struct shard_append *a = ap->req;
@@ -128,14 +135,15 @@ static void release_replicated(struct part *p, int64_t high_watermark)
     list_remove(&p->lagging_node);
 }
 
-// Coordinators and the metadata log wait as long as it takes.
+// Returns when the append times out, in ns on the reactor's clock. Coordinators and the metadata log wait as long as it takes.
 static uint64_t deadline(const struct shard_append *a)
 {
     uint64_t ms = a->timeout_ms > 0 ? (uint64_t)a->timeout_ms : 0;
     return a->internal ? UINT64_MAX : SL_MAX(a->t_taken, a->t_appended) + ms * MS;
 }
 
-static void look_at(struct shard *s, uint64_t when)
+// Makes the timer for timeouts fire at `when`, unless it is set for an earlier time.
+static void arm_overdue(struct shard *s, uint64_t when)
 {
     if (when == UINT64_MAX || (s->overdue_at && s->overdue_at <= when))
         return;
@@ -146,7 +154,7 @@ static void look_at(struct shard *s, uint64_t when)
 static void replicating_add(struct part *p, struct shard_append_part *ap)
 {
     struct shard *s = p->s;
-    if (p->closing || s->stopping) { // nobody will say that it was replicated
+    if (p->closing || s->stopping) { // the high watermark will not be reported any more
         append_unsure(s, ap, p->closing ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_NOT_LEADER_OR_FOLLOWER);
         return;
     }
@@ -154,10 +162,10 @@ static void replicating_add(struct part *p, struct shard_append_part *ap)
     list_push_back(&p->replicating, &ap->node);
     if (!list_linked(&p->lagging_node))
         list_push_back(&s->lagging, &p->lagging_node);
-    look_at(s, deadline(ap->req));
+    arm_overdue(s, deadline(ap->req));
 }
 
-// Returns when the next one's time is over.
+// Fails the partition's appends whose timeout has passed. Returns the next timeout, or UINT64_MAX.
 static uint64_t part_overdue(struct part *p, uint64_t now)
 {
     uint64_t next = UINT64_MAX;
@@ -186,7 +194,7 @@ static void overdue(struct timer *t)
     {
         next = SL_MIN(next, part_overdue(list_entry(n, struct part, lagging_node), now));
     }
-    look_at(s, next == UINT64_MAX ? next : SL_MAX(next, now + OVERDUE_LOOK_MS * MS));
+    arm_overdue(s, next == UINT64_MAX ? next : SL_MAX(next, now + OVERDUE_LOOK_MS * MS));
 }
 
 void acks_init(struct shard *s)
@@ -211,9 +219,11 @@ void acks_fail_all(struct part *p, int16_t error)
     list_remove(&p->lagging_node);
 }
 
+// After a leadership transfer: acknowledges the clients' appends up to the offset `end`, although this disk may lack them. Those with
+// acks=all are acknowledged only if `all` is set.
 void acks_handed_over(struct part *p, int64_t end, bool all)
 {
-    list_splice_back(&p->waiting, &p->replicating); // the rest fails in a moment
+    list_splice_back(&p->waiting, &p->replicating); // the caller fails those that remain
     list_foreach_safe(n, &p->waiting)
     {
         struct shard_append_part *ap = list_entry(n, struct shard_append_part, node);
@@ -225,6 +235,7 @@ void acks_handed_over(struct part *p, int64_t end, bool all)
     }
 }
 
+// Acknowledges the durable appends with acks=1 that no longer have to wait for the followers.
 void acks_release_durable(struct part *p)
 {
     list_foreach_safe(n, &p->replicating)
@@ -246,17 +257,17 @@ void acks_change_shard(struct part *p)
     list_remove(&p->lagging_node);
     list_push_back(&p->s->lagging, &p->lagging_node);
     if (!p->s->stopping)
-        look_at(p->s, reactor_now(p->s->r));
+        arm_overdue(p->s, reactor_now(p->s->r));
 }
 
-// ---- the two marks ------------------------------------------------------------------------------------------------------
-// A response needs this of its own replica.
+// ---- the durable end and the high watermark -----------------------------------------------------------------------------
+// Returns the offset up to which this replica's own storage is good enough for a response.
 static int64_t stored_end(const struct part *p, const struct log_ends *e)
 {
     return log_get_config(p->log)->write_caching ? log_safe_end(p->log) : e->durable_end;
 }
 
-// Everything that waits for this replica up to `stored`, in order.
+// Takes the appends up to the offset `stored` off `waiting`, in order. Each gets its response, or goes on to wait for the followers.
 static void release_stored(struct part *p, int64_t stored, int64_t high_watermark)
 {
     struct list_node *n;
@@ -274,15 +285,16 @@ static void release_stored(struct part *p, int64_t stored, int64_t high_watermar
     }
 }
 
-// Followers may be ahead of this disk. A leader that counted its memory without a caching flag could return with less, and truncate them.
+// Returns this replica's limit for the high watermark. Followers may be ahead of this disk, but records that are only in memory do not
+// count: after a crash the leader could return without them, and make its followers truncate them.
 static int64_t own_end(const struct part *p, const struct log_ends *e)
 {
     return p->replica && SL_CANARY(HW_ABOVE_OWN_DISK) ? e->appended_end : log_safe_end(p->log);
 }
 
-// The high watermark follows this replica's `end` as far as the others have come. Returns where it is. `bytes`: how many are
-// new below `end`. How many of them lie below the high watermark is not known while it lags: readers are told of all, and look
-// again if there is too little for them.
+// Raises the high watermark to the lower of this replica's end and the other in-sync replicas', wakes waiting fetches, and returns the
+// high watermark. `bytes` is how many this replica has newly stored. While the high watermark lags, it is not known how many bytes lie
+// below it. So the fetches are notified of all that were hidden, and wait again if they find too little.
 static int64_t part_visible(struct part *p, const struct log_ends *e, uint64_t bytes)
 {
     int64_t end = own_end(p, e), hw = SL_MIN(end, p->replicated);
@@ -290,19 +302,21 @@ static int64_t part_visible(struct part *p, const struct log_ends *e, uint64_t b
     if (hw <= e->high_watermark)
         return e->high_watermark;
     log_set_high_watermark(p->log, hw);
-    // 0: they came before a start
+    // If no bytes were counted, the records are from before the broker's start, and their size is unknown.
     int64_t shown = p->hidden ? (int64_t)SL_MIN(p->hidden, (uint64_t)INT32_MAX) : INT32_MAX;
     struct log_ends now;
     log_get_ends(p->log, &now);
     watch_arrived(p, shown, unstable_advance(&p->unstable, e, &now, shown));
-    if (hw == end || hw >= p->hidden_mark) { // with followers that always lag, it never reaches the end
+    // With followers that always lag, the high watermark never reaches the end. So the older bytes are forgotten whenever it passes
+    // hidden_mark, the offset below which they lie.
+    if (hw == end || hw >= p->hidden_mark) {
         p->hidden = p->hidden_older = hw == end ? 0 : p->hidden - p->hidden_older;
         p->hidden_mark = e->appended_end;
     }
     return hw;
 }
 
-// This replica has so many more bytes, on its disk or in the cache ring.
+// This replica has stored `bytes` more: on its disk if `durable`, else in the cache ring, the page-cache files of write caching.
 static void part_on_stored(struct part *p, uint64_t bytes, bool durable)
 {
     struct log_ends e;
@@ -318,7 +332,7 @@ static void part_on_stored(struct part *p, uint64_t bytes, bool durable)
     }
 }
 
-// Moves the durable end as far as the journal and the log's direct writes let it.
+// Moves the durable end as far as the journal allows, and the log's direct writes, which go straight to the segment.
 static void part_advance_durable(struct part *p)
 {
     uint64_t bytes = log_durable_to(p->log, p->journal_end);
@@ -346,7 +360,7 @@ void acks_replicated(struct part *p, int64_t end)
     release_replicated(p, part_visible(p, &e, 0));
 }
 
-// The journal's word that every group up to `sequence` is on disk.
+// The journal calls this when every commit group up to `sequence` is on disk.
 void acks_on_durable(void *ctx, uint64_t sequence)
 {
     struct shard *s = ctx;
@@ -373,7 +387,7 @@ void acks_on_direct_done(void *ctx, struct log *l)
     shard_part_unref(p);
 }
 
-// The parts' references of what was in flight come home. Their answers were given by background_fail.
+// After a failure of the journal: drops the partition references of the appends in flight. background_fail has sent their responses.
 void acks_forget(struct shard *s)
 {
     while (s->inflight_n)

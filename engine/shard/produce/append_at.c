@@ -1,15 +1,23 @@
-// Conditional appends and mirror topics: what append.c does besides for them (docs/internals/mirror.md).
+// The extra steps that engine/shard/append.c takes for conditional appends (the AppendAt request) and for mirror topics, which copy
+// another cluster's records at their original offsets (docs/internals/mirror.md).
 //
-// The condition is checked whenever a held append is tried again, so nothing lies between the last check and the append (M1).
+// A conditional append names the offset at which it expects the log to end. Rule M1 requires the check at the append itself, so it is
+// repeated whenever a waiting append is tried again. If the source has a gap before a batch, the missing offsets are taken up by
+// *fillers*, marker batches without user records (engine/batch/filler.h). A compacted topic simply keeps the gap, unless it is very wide.
+//
+// A log that ends elsewhere gives OFFSET_OUT_OF_RANGE, and reports its end. An ordinary Produce to a mirror or to the schema registry's
+// topic gets POLICY_VIOLATION, and so does a conditional append to the wrong kind of topic. A batch below the log end, or after too
+// wide a gap, gets INVALID_RECORD. Fillers that were appended stay, even if their batch then fails.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
 #include "engine/batch/filler.h"
 
-// Each two billion offsets of a gap cost a segment.
+// The widest gap, in offsets. Each two billion offsets of a gap cost a segment.
 static const int64_t GAP_MAX = INT64_C(1) << 42;
 static const int64_t OFFSET_MAX = INT64_C(1) << 62;
 
+// Responds to the append with `error`, and returns false for the caller to pass on.
 static bool refuse(struct part *p, struct shard_append_part *ap, int16_t error, const char *why)
 {
     append_finish(p->s, ap, error, why);
@@ -17,8 +25,9 @@ static bool refuse(struct part *p, struct shard_append_part *ap, int16_t error, 
 }
 
 // ---- appends without a condition ------------------------------------------------------------------------------------------------
-// A producer that was refused still ends its transaction, and that marker would take an offset of the source's. A transaction can be
-// open if this replica has not yet heard of a promotion that the previous leader knew of.
+// A producer that a mirror has refused still ends its transaction, and that marker would take an offset that belongs to the source. So
+// the marker is acknowledged without being written, unless its transaction is open here. That is possible if this replica has not yet
+// heard of a promotion that the previous leader knew of.
 static bool admit_marker(struct part *p, struct shard_append_part *ap)
 {
     const struct producer_entry *e =
@@ -42,7 +51,8 @@ static bool admit_plain(struct part *p, struct shard_append_part *ap)
     if (log_get_config(p->log)->registry && !SL_CANARY(REGISTRY_TAKES_PRODUCE))
         return refuse(p, ap, KERR_POLICY_VIOLATION,
                       "only Sluice's schema registry writes to this topic: see `sluice registry release`");
-    // The skipped marker may have ended this batch's transaction, and no other would follow. The coordinator judges the retry.
+    // A marker that admit_marker skipped may have ended this batch's transaction, and no other would follow. So the producer has to
+    // retry, and the coordinator then checks whether the transaction is still open.
     if (ap->txn_ticket && ap->req->t_received <= p->marker_skipped)
         return refuse(p, ap, KERR_NOT_ENOUGH_REPLICAS, "the topic was a mirror when the batch was sent");
     return true;
@@ -101,7 +111,7 @@ static int append_filler(struct part *p, struct shard_append_part *ap, int64_t u
     return 0;
 }
 
-// Fillers up to `upto`. Those that are appended stay if the rest has to wait or fails.
+// Appends fillers up to the offset `upto`. Those that are appended stay if the rest has to wait or fails.
 static enum append_step fill(struct part *p, struct shard_append_part *ap, int64_t upto)
 {
     while (ap->at->expected_end < upto) {
@@ -136,7 +146,7 @@ enum append_step append_at_bridge(struct part *p, struct shard_append_part *ap, 
         append_finish(p->s, ap, KERR_INVALID_TIMESTAMP, NULL);
         return APPEND_ANSWERED;
     }
-    // Every reader of a compacted log expects gaps. A segment's index can express this one if it fits the span of a batch.
+    // Every reader of a compacted log expects gaps. A segment's index can express a gap that fits the span of one batch.
     bool narrow = batch_info_last_offset(b) - ap->at->expected_end < BATCH_SPAN_MAX;
     if ((log_get_config(p->log)->compacted && narrow) || SL_CANARY(MIRROR_LEAVES_GAPS)) {
         reuse_expect_offset(p->log, b->base_offset);

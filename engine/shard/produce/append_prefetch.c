@@ -1,10 +1,13 @@
-// This file brings what a request's appends will touch into the CPU's cache, so that those waits for memory overlap. It changes nothing.
+// Prefetches into the CPU's cache what the appends of a Produce request will touch, so that their cache misses overlap. It is called
+// before each partition's append, and changes no state. It prefetches the logs of 16 partitions at a time, and the request's next
+// entries if another thread has written them.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/prefetch.h"
 #include "engine/log/prefetch.h"
 
-enum { LOGS_AT_ONCE = 16 }; // What more appends touch would leave the first-level cache before its use.
+// With more logs at once, their data would leave the first-level cache before it is used.
+enum { LOGS_AT_ONCE = 16 };
 
 static void prefetch_logs(struct shard *s, const struct shard_append_part *parts, uint32_t n)
 {
@@ -20,7 +23,8 @@ static void prefetch_logs(struct shard *s, const struct shard_append_part *parts
     log_prefetch(logs, found);
 }
 
-// Another thread has written the request, so each line of it is a cache miss here. Those of the next parts overlap with part `i`.
+// Another thread has written the request, so each line of it is a cache miss here. While entry `i` is appended, this prefetches the
+// records of the next entry, and the entry after that.
 static void prefetch_behind(const struct shard_append *a, uint32_t i)
 {
     const struct shard_append_part *next = &a->parts[i + 1];

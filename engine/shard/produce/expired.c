@@ -1,4 +1,5 @@
-// See expired_private.h.
+// Warns the operator of records that are already older than retention.ms when they are appended: by a metric, a recent failure in the
+// broker's health, and a log line at most once a minute. The append itself succeeds. expired_private.h has the check of the age.
 #include "engine/shard/produce/expired_private.h"
 
 #include "engine/shard/health/recent_failures.h"
@@ -7,7 +8,7 @@ void expired_report(struct part *p, const struct batch_info *b)
 {
     const struct log_config *c = log_get_config(p->log);
     struct shard *s = p->s;
-    if (!c->deletes || b->max_timestamp < 0) // without a timestamp, the file's time counts
+    if (!c->deletes || b->max_timestamp < 0) // without a timestamp, retention goes by the file's time
         return;
     reactor_count(s->r, METRIC_APPEND_EXPIRED, (uint64_t)b->record_count);
     recent_failures_add(

@@ -1,4 +1,6 @@
-// See prevalidated.h.
+// Lets a shard skip the validation of a batch that a network thread has already validated (prevalidated.h). Both derive their rules
+// from the topic's configuration with producer_rules. The shard takes the result only if the rules and any recompression still match
+// its own configuration, and the batch is not too large for it. Otherwise it validates the batch itself.
 #include "engine/shard/produce/prevalidated.h"
 
 #include "engine/base/canary.h"

@@ -1,4 +1,13 @@
-// See producer_limit.h.
+// Enforces sluice.producer.entries.max in one shard. An *entry* is the state of one idempotent producer in one partition, and all
+// shards count theirs in one *budget*, whose thresholds are in engine/log/format/producer_budget.h.
+//
+// The shard checks the budget once a second, and for each new producer near the limit. When it is almost full, a fiber evicts this
+// shard's idle entries, the longest idle first. If room is still needed, it also evicts entries that are idle only
+// by their record timestamps.
+//
+// If there is still no room, a new producer's batch is refused with an error that clients retry, and a follower waits. A log accepts
+// any sequence from an unknown producer, so a later batch could then overtake the refused one. Refusals are therefore remembered
+// (refused_ids.h), and the producer's later batches are refused too, until the first is stored.
 #include "engine/shard/produce/producer_limit.h"
 
 #include "engine/base/must.h"
@@ -39,12 +48,13 @@ struct eviction {
     uint32_t n;
 };
 
+// Whether an eviction by `rule` should continue.
 static bool goes_on(const struct shard *s, enum producer_eviction_rule rule)
 {
     return !s->stopping && producer_budget_evicts(s->cfg.producers, rule);
 }
 
-// Returns how many entries went.
+// Makes one pass over the partitions, yielding in between. Returns how many entries it has evicted.
 static uint64_t evict_by(const struct eviction *v, enum producer_eviction_rule rule, uint32_t idle_s)
 {
     struct shard *s = v->s;
@@ -68,14 +78,15 @@ static uint64_t evict_by(const struct eviction *v, enum producer_eviction_rule r
     return evicted;
 }
 
-// Timestamps can be wrong, and a retry of an evicted producer is stored twice. So they decide only when the room is needed.
+// Whether entries may be evicted by their timestamps: the budget is overfull, or a new producer has asked for room since the last
+// eviction. Timestamps can be wrong, and a retry of an evicted producer is stored twice, so they decide only then.
 static bool needs_room(const struct shard *s)
 {
     const struct producer_budget *b = s->cfg.producers;
     return producer_budget_is_tight(b) && (producer_budget_is_overfull(b) || b->demand != s->eviction.demand);
 }
 
-// The longest idle go first.
+// Evicts in passes with ever shorter idle times, so that the longest idle go first. If that is in vain, the next attempt waits a second.
 static void evict_fiber(void *arg)
 {
     static const uint32_t IDLE_S[] = {16 * 3600, 4 * 3600, 3600, 900, PRODUCER_IDLE_S};
@@ -89,7 +100,8 @@ static void evict_fiber(void *arg)
         (void)evict_by(&v, EVICT_IDLE, IDLE_S[i]);
     bool needed = needs_room(s), found = needed;
     s->eviction.demand = s->cfg.producers->demand;
-    // A round takes a log's oldest quarter. More rounds than needed would cost one shard of many its newest entries too.
+    // A round takes each log's oldest quarter. Rounds repeat only while the budget is overfull, or one shard that makes room for all
+    // would lose its newest entries too.
     for (bool more = needed; more; more = found && producer_budget_is_overfull(s->cfg.producers))
         found = evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0);
     free(v.keys);
@@ -119,11 +131,12 @@ static void evict(struct shard *s)
     shard_spawn(s, evict_fiber, s);
 }
 
-static void look(struct shard *s)
+// Publishes the use of the budget, warns near the limit, and starts an eviction if one is needed.
+static void check_budget(struct shard *s)
 {
     const struct producer_budget *b = s->cfg.producers;
-    state_budget_set(b->state, STATE_PRODUCERS,
-                     b->used * STATE_PRODUCER_BYTES); // shards may have stored out of order
+    // Set again, because the shards may have stored their updates of this total out of order.
+    state_budget_set(b->state, STATE_PRODUCERS, b->used * STATE_PRODUCER_BYTES);
     publish(s, b->used);
     if (producer_budget_is_near(b))
         SL_LOG_EVERY(REMIND_MS, SL_WARN, "shard",
@@ -136,7 +149,7 @@ static void look(struct shard *s)
         s->eviction.demand = b->demand;
 }
 
-// Another shard's new producers may need what is idle here.
+// Every shard checks each second, even without appends, because another shard's new producers may need the room of its idle entries.
 static void tick(struct timer *t)
 {
     producer_limit_start(SL_CONTAINER_OF(t, struct shard, eviction.tick));
@@ -151,7 +164,7 @@ void producer_limit_start(struct shard *s)
 {
     if (!s->cfg.producers || s->stopping)
         return;
-    look(s);
+    check_budget(s);
     if (++s->eviction.ticks % UNHURRIED_TICKS == 0 && producer_budget_borrows(s->cfg.producers))
         evict(s);
     refused_ids_trim(&s->refused_ids, reactor_now(s->r));
@@ -164,8 +177,8 @@ void producer_limit_stop(struct shard *s)
 }
 
 // ---- refused batches ----------------------------------------------------------------------------------------------------------
-// The filter has the sequences that must wait in a partition: all but 0 behind a producer's first batch, and the next behind any other.
-// So no refusal bars the refused batch itself.
+// The Bloom filter has the sequences that must wait in a partition. After the refusal of a producer's first batch those are all but 0
+// (ALL_LATER), and after any other batch the next sequence. So no refusal bars the refused batch itself.
 enum { ALL_LATER = -1 };
 
 static uint64_t detail_of(const struct part *p, int32_t sequence)
@@ -178,7 +191,8 @@ static bool must_wait(const struct part *p, const struct batch_info *b, int32_t 
     return refused_ids_has(p->s->refused_ids, b->producer_id, detail_of(p, sequence), reactor_now(p->s->r));
 }
 
-// The exact note has no age, but a flood displaces it.
+// Notes the refusal both in the Bloom filter and in the partition's exact list (refusals.h). The exact note does not expire, but a
+// flood of producers displaces it.
 static void remember_refusal(struct part *p, const struct batch_info *b)
 {
     int32_t next = (int32_t)(((int64_t)b->base_sequence + b->last_offset_delta + 1) & INT32_MAX);
@@ -199,6 +213,7 @@ bool producer_limit_holds_back(struct part *p, const struct batch_info *b)
 }
 
 // ---- new producers ------------------------------------------------------------------------------------------------------------
+// Whether the batch would add an entry while the budget is near its limit.
 static bool crowds(const struct part *p, const struct batch_info *b)
 {
     const struct producer_budget *budget = p->s->cfg.producers;
@@ -206,7 +221,9 @@ static bool crowds(const struct part *p, const struct batch_info *b)
            !producer_state_find(log_producers(p->log), b->producer_id);
 }
 
-// Each transaction of version 2 begins at sequence 0, with a higher epoch. So does a new producer that gave up on its refused batch.
+// Tells a returning producer, which may exceed the limit a little, from a new one. A sequence above 0 means that it has written before.
+// So does an epoch above 0, since each transaction of version 2 begins at sequence 0 with a higher epoch. But a new producer that gave
+// up on its refused batch looks the same, so a recent refusal makes it count as new.
 static enum producer_claim claim_of(const struct part *p, const struct batch_info *b)
 {
     return b->base_sequence > 0 || (b->producer_epoch > 0 && !must_wait(p, b, ALL_LATER)) ? CLAIM_RETURNING
@@ -217,7 +234,7 @@ static bool has_room(struct part *p, enum producer_claim claim)
 {
     if (claim != CLAIM_FOLLOWED)
         producer_budget_announce(p->s->cfg.producers);
-    look(p->s);
+    check_budget(p->s);
     if (producer_budget_admits(p->s->cfg.producers, log_producers(p->log), claim) ||
         log_limits_exempt(p->log))
         return true;
@@ -225,7 +242,8 @@ static bool has_room(struct part *p, enum producer_claim claim)
     return false;
 }
 
-// A marker of an unknown producer ends no transaction here, so no consumer waits for it.
+// A marker may be refused too, at the followers' higher limit: that of an unknown producer ends no transaction here, so no consumer
+// waits for it.
 bool producer_limit_admits(struct part *p, struct shard_append_part *ap, const struct batch_info *b)
 {
     const struct producer_budget *budget = p->s->cfg.producers;

@@ -1,4 +1,8 @@
-// See refused_ids.h.
+// A Bloom filter that remembers for a few minutes which producers' batches a shard has refused (refused_ids.h).
+//
+// Time is divided into periods of two minutes. A key is added to the *generation*, the bit array, of the present period, and looked up
+// in both that one and the previous. A generation is cleared when it is reused, two or more periods later. The filter is allocated with
+// its first key, and freed when both generations have expired.
 #include "engine/shard/produce/refused_ids.h"
 
 #include "engine/base/hash.h"
@@ -6,11 +10,11 @@
 
 #include <string.h>
 
-enum { BITS = 1 << 20, PROBES = 4 };
+enum { BITS = 1 << 20, PROBES = 4 }; // bits of a generation, and bits that each key sets
 
 struct generation {
-    uint64_t ends; // the period in which it no longer counts
-    int64_t lowest, highest;
+    uint64_t ends;           // the number of the first period in which it no longer counts
+    int64_t lowest, highest; // the range of its producer ids
     uint8_t bits[BITS / 8];
 };
 
@@ -18,6 +22,7 @@ struct refused_ids {
     struct generation of[2]; // even and odd periods
 };
 
+// Whether the generation has not expired yet.
 static bool counts(const struct generation *g, uint64_t now)
 {
     return now / REFUSED_IDS_PERIOD_NS < g->ends;

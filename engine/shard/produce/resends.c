@@ -1,8 +1,12 @@
-// If a batch's sequence is below the expected one and the producer state does not list it, the log is
-// searched for the original (engine/log/resend.h). OUT_OF_ORDER_SEQUENCE_NUMBER would make the producer take
-// a new epoch and store it again. But success without proof could lose the records of another producer with the same id.
+// Handles a batch that an idempotent producer sends again, when the producer state no longer lists its sequence, as after a restart.
+// OUT_OF_ORDER_SEQUENCE_NUMBER would make the producer take a new epoch and store the batch twice. But success without proof could lose
+// the records of another producer with the same id. So the log is searched for the original (engine/log/resend.h).
 //
-// Such a batch is never appended, so the partition's other appends do not wait for the search.
+// The batch is queued, and up to four fibers of the shard search. If the original has the same records, the response is its offset,
+// once that is as durable and replicated as `acks` asks. Such a batch is never appended, so the partition's other appends do not wait.
+//
+// If the original differs, is gone or cannot be compared, the response is OUT_OF_ORDER_SEQUENCE_NUMBER, with a warning. After a read
+// error, a change of leader or a shutdown, it is an error that the client retries.
 #include "engine/log/resend.h"
 #include "engine/shard/shard_private.h"
 
@@ -12,25 +16,29 @@
 
 enum { SEARCHERS_MAX = 4 }; // fibers of a shard
 
+// A batch that waits for its search.
 struct resend {
-    struct list_node node; // on shard->resends
-    struct part *part;
-    struct shard_append_part *ap;
+    struct list_node node;        // on shard->resends
+    struct part *part;            // the partition, on which it holds a reference and counts as a reader
+    struct shard_append_part *ap; // the append that gets the response
     struct resent_batch batch;
 };
 
+// Returns the Kafka error if the partition no longer takes this append, or 0.
 static int16_t refusal(const struct resend *x)
 {
     const struct part *p = x->part;
     if (p->s->env.failed)
         return KERR_KAFKA_STORAGE_ERROR;
-    // The net services stop first, and wait for their requests although they have closed the connections.
+    // At a shutdown the net services stop first, and wait for their requests although they have closed the connections. A search
+    // must not hold them up.
     if (p->closing || p->s->stopping || reactor_stops(p->s->r, SVC_NET))
         return p->closing && !p->replica ? KERR_UNKNOWN_TOPIC_OR_PARTITION : KERR_NOT_LEADER_OR_FOLLOWER;
     return p->replica ? replica_check_append(p, x->ap->req) : (int16_t)KERR_NONE;
 }
 
-// Kafka's error for any batch that it does not list. Java's producer then sends it under a new epoch, and librdkafka reports a failure.
+// Logs the reason, and returns the error that Kafka gives for any batch that it does not list. Java's producer then sends the batch
+// under a new epoch, and librdkafka reports a failure.
 static int16_t reject(const struct resend *x, const char *reason)
 {
     const struct batch_info *b = &x->batch.info;
@@ -66,7 +74,7 @@ static int16_t error_of(const struct resend *x, int result)
     }
 }
 
-// False: it is unfinished.
+// Searches a part of the log. Returns true if the append has been dealt with, and false if the search has to go on later.
 static bool search(struct resend *x)
 {
     struct part *p = x->part;
@@ -118,6 +126,7 @@ static void enqueue(const struct resend *resend)
     }
 }
 
+// Returns true if the out-of-sequence batch is older than all that the producer state lists. This file then sends its response.
 bool resends_take(struct part *p, struct shard_append_part *ap, const uint8_t *batch,
                   const struct batch_info *b)
 {
@@ -127,7 +136,7 @@ bool resends_take(struct part *p, struct shard_append_part *ap, const uint8_t *b
     if (!e || !producer_entry_oldest(e, &oldest, &first) || e->epoch != b->producer_epoch ||
         b->base_sequence < 0)
         return false;
-    // Each sequence takes an offset: what is further behind than the log is long is a sequence ahead, wrapped.
+    // Sequences wrap around, and each takes an offset. One that seems further behind than the log is long is really ahead.
     int32_t behind = batch_sequence_sub(first, b->base_sequence);
     if (behind <= b->last_offset_delta || behind > INT32_MAX / 2 || behind > oldest.base_offset)
         return false;

@@ -1,4 +1,12 @@
-// See sequence_gaps.h.
+// Lets a producer continue after a gap in its sequences that the broker has caused: cached records that a crash lost, or a transaction
+// that was refused. sequence_gaps.h explains why clients need that.
+//
+//   1. An out-of-sequence batch is checked for one of those causes. Without one it fails as in Kafka.
+//   2. With one, its sequence is noted in the partition's hash table, and the batch is refused with an error that clients retry.
+//   3. If a lower sequence arrives, the batch had only overtaken others, and the note is dropped.
+//   4. If the same sequence arrives again, it is the producer's oldest. The gap is accepted, with a warning.
+//
+// The same table notes the transactions that the limit of aborted transactions has refused, until their marker. It is in memory only.
 #include "engine/shard/produce/sequence_gaps.h"
 
 #include "engine/base/canary.h"
@@ -10,8 +18,8 @@ struct sequence_gap {
     UT_hash_handle hh; // by producer id
     int64_t producer_id;
     int32_t sequence; // the lowest that was refused in this producer epoch
-    int16_t epoch;
-    bool refused; // its open transaction is; `sequence` means nothing
+    int16_t epoch;    // the producer epoch
+    bool refused;     // the producer's open transaction is refused; `sequence` then means nothing
 };
 
 static struct sequence_gap *find(const struct part *p, int64_t producer_id)
@@ -21,6 +29,7 @@ static struct sequence_gap *find(const struct part *p, int64_t producer_id)
     return gap;
 }
 
+// Compares two sequences, which wrap around.
 static bool is_after(int32_t sequence, int32_t other)
 {
     return sequence != other && batch_sequence_sub(sequence, other) < INT32_MAX / 2;
@@ -44,12 +53,14 @@ static struct sequence_gap *find_or_add(struct part *p, int64_t producer_id)
     return gap;
 }
 
+// Whether the partition's topic has write caching.
 static bool caches(const struct part *p)
 {
     return p->replica ? p->replica->caching.configured : log_get_config(p->log)->write_caching;
 }
 
-// Records are lost only between two leader epochs, and never those of a transaction.
+// Whether a loss of cached records can explain the batch's sequence. Records are lost only between two leader epochs, and never those
+// of a transaction.
 static bool may_follow_loss(const struct part *p, const struct batch_info *b)
 {
     const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
@@ -82,7 +93,7 @@ bool sequence_gaps_refuse_transaction(struct part *p, const struct shard_append_
         return true;
     const struct producer_entry *e = producer_state_find(log_producers(p->log), id);
     if (e && ap->txn_ticket && ap->txn_ticket <= e->txn_ended)
-        return false; // its marker has overtaken it, so the producer state refuses it; the next transaction is not to blame
+        return false; // the batch's transaction has ended, so the producer state refuses it; the next one must not be refused
     gap = find_or_add(p, id);
     gap->epoch = epoch;
     gap->refused = true;
@@ -100,7 +111,8 @@ void sequence_gaps_transaction_ended(struct part *p, const uint8_t *marker, size
         p->txn_gaps_until = leader_epoch(p) + 1;
 }
 
-// Only a transaction's first batches are refused, and its marker leaves an entry with their producer epoch.
+// Whether a refused transaction can explain the batch's sequence. Only a transaction's first batches in a partition are refused, and
+// its marker leaves a producer entry with their producer epoch.
 static bool may_follow_refusal(const struct part *p, const struct batch_info *b)
 {
     const struct producer_entry *e = producer_state_find(log_producers(p->log), b->producer_id);
