@@ -1,22 +1,32 @@
-// The active controller keeps track of the hand-overs that it has asked for (docs/internals/hand-over.md). It knows what holds each
-// up, and lets an operator's change go ahead if the leader sends heartbeats, but no report.
+// The active controller tracks the *hand-overs* that it has asked leaders for (docs/internals/hand-over.md). In a hand-over, a leader
+// lets its followers catch up, and then asks for the change of leader with AlterPartition.
 //
-// This state is only in memory. Without it a change waits longer, and never goes ahead sooner.
+// Normally that request soon comes, and the entry is dropped. A leader that needs longer reports every second what it waits for, which
+// asked_obstacle explains to the operator.
+//
+// A leader that sends heartbeats but no report is *silent*. After about 5 s the controller writes its request again, and after about 10
+// s it changes the leader anyway, which may lose records written with acks=1. It does so only for an operator's election or a
+// reassignment that removes the leader, and only if the successor is in sync and sends heartbeats.
+//
+// This state is only in memory. A new controller counts from zero, so a change then waits longer, and never goes ahead sooner.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/must.h"
 #include "engine/meta/replica_needs.h"
 #include "proto/gen/alter_partition_request.h"
 
-// Counts of rule_watch_hand_overs, not of seconds: a controller that stands still does not listen.
+// These count runs of rule_watch_hand_overs, about one a second. They are not times, because a paused controller receives no reports.
 enum { SUSPECT_AFTER = 3, REPEAT_AFTER = 5, GO_AHEAD_AFTER = 10 };
 
+// The pending hand-over of one partition.
 struct asked {
     UT_hash_handle hh;
     struct meta_replica_id key;
-    int64_t offset;           // in the metadata log, of the last request
-    uint32_t silence, behind; // the latter: heartbeats show that the leader has not applied that offset
-    int32_t follower;         // if postponed; -1: the leader's disk
+    int64_t offset; // of the controller's last request, in the metadata log
+    // Consecutive checks without a report from the leader; and those at which its heartbeats showed that it had not applied `offset`.
+    uint32_t silence, behind;
+    int32_t follower; // if postponed: the follower that the leader waits for; -1: its own disk
+    // An operator asked for the election; the request was written a second time; the leader has reported that it has to wait.
     bool requested, repeated, postponed;
 };
 
@@ -53,7 +63,7 @@ void asked_clear(struct sessions *s)
         drop(s, s->asked); // NOLINT(clang-analyzer-unix.Malloc): the head of the table moves on
 }
 
-// A leader declines a return by ignoring it, which is no silence.
+// A return gives a restarted broker its leadership back. It is not tracked, because a leader may decline it by ignoring it.
 static bool is_watched(int8_t hand_over)
 {
     return hand_over != META_HAND_OVER_NONE && hand_over != META_HAND_OVER_RETURN;
@@ -157,22 +167,25 @@ struct kp_str asked_obstacle(const struct change *c, struct arena *a)
                         leader);
 }
 
-// A leader that is busy with earlier metadata, such as many new logs, has the request queued. It still acknowledges acks=1 alone.
+// Updates `behind` and `silence`. A leader that is busy with earlier metadata, such as many new logs, has not seen the request yet, and
+// still acknowledges acks=1 alone. So it must not be replaced.
 static void count_silence(const struct change *c, struct asked *a, bool counts)
 {
     bool is_alive = broker_heard_lately(c->d, c->was->leader);
     const struct session *s = session_of(c->d->sessions, c->was->leader);
     a->behind = is_alive && s->applied < a->offset ? a->behind + 1 : 0;
     a->silence = s->hands_over ? 0 : a->silence + counts;
-    if (a->behind) // it will need time to respond
+    if (a->behind) // the leader will need time to respond once it has caught up
         a->silence = SL_MIN(a->silence, (uint32_t)(GO_AHEAD_AFTER - SUSPECT_AFTER - 1));
 }
 
-// Returns whether the change has gone ahead. It may free `a`.
+// Checks one hand-over, and repeats the request or replaces the leader if that is due. Returns whether the leader was replaced. May
+// free `a`.
 static bool watch(struct change *c, struct asked *a)
 {
     int32_t leader = c->was->leader;
-    // Without heartbeats it would not learn of a successor, and would acknowledge acks=1 until its session ends.
+    // A leader without heartbeats is not replaced here: it would not learn of its successor, and would acknowledge acks=1 until its
+    // session ends.
     bool counts = broker_heard_lately(c->d, leader) || SL_CANARY(CUT_OFF_LEADER_REPLACED);
     count_silence(c, a, counts);
     if (!counts || a->silence < REPEAT_AFTER || SL_CANARY(SILENT_LEADER_STAYS))
@@ -181,7 +194,7 @@ static bool watch(struct change *c, struct asked *a)
     ahead.drained = true;
     ahead.laggard = asked_laggard(c);
     change_settle(&ahead);
-    if (!a->requested && ids_have(ahead.replicas, leader)) // an automatic election
+    if (!a->requested && ids_have(ahead.replicas, leader)) // an automatic election is never forced
         return false;
     if (!a->repeated) { // a leader that has loaded a snapshot has not seen the request
         a->repeated = c->touch = true;

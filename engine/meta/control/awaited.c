@@ -1,6 +1,13 @@
-// ElectLeaders gets its response when the leaders have handed over (docs/internals/hand-over.md). The worker does not wait meanwhile.
+// This file delays the response to a preferred ElectLeaders request until the old leaders have handed over, that is, have let their
+// followers catch up and given up the leadership (docs/internals/hand-over.md). The controller handles other requests meanwhile.
 //
-// Until then a partition's result is REQUEST_TIMED_OUT, which stays if its leader takes too long.
+// The election's rule gives each such partition the result REQUEST_TIMED_OUT. After every commit and tick, those results are compared
+// with the new metadata, and become a success, or an error if the topic is gone or the hand-over was withdrawn. The response is sent
+// when none is left.
+//
+// It is also sent after the request's timeout, or after PATIENCE_NS without progress. The remaining partitions then keep
+// REQUEST_TIMED_OUT, with a message that names the obstacle. If this node stops being the active controller, the response is
+// NOT_CONTROLLER.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/must.h"
@@ -8,21 +15,24 @@
 #include "proto/gen/elect_leaders_request.h"
 #include "proto/gen/elect_leaders_response.h"
 
-// Without progress. It covers one attempt of a leader that gets its metadata late.
+// How long a request waits while none of its partitions finishes. That covers one attempt of a leader that gets its metadata late.
 static const uint64_t PATIENCE_NS = 8 * SECOND;
-enum { LONGEST_MS = 30000 }; // other elections of the broker that has forwarded it wait too
+// The cap on a request's timeout, since other elections that the same broker forwards wait behind it.
+enum { LONGEST_MS = 30000 };
 
+// A request that waits. Times are ns of the reactor's clock.
 struct awaited {
     struct list_node node;
     struct meta_job *job;
-    uint32_t left; // partitions
-    uint64_t deadline, progress_at;
+    uint32_t left;                  // partitions that are still pending
+    uint64_t deadline, progress_at; // when the request times out; when it last made progress
 };
 
+// The outcome of one pass over a request's results.
 struct review {
     struct arena *explains; // not NULL: partitions that still wait get their obstacle as the message
-    uint32_t left;
-    bool silent; // one of their leaders is, so its election will go ahead
+    uint32_t left;          // partitions that are still pending
+    bool silent; // a leader does not respond, and asked.c is about to replace it: that counts as progress
 };
 
 static void settle_partition(struct decision *d, struct review *v, const struct meta_topic *t,
@@ -49,6 +59,7 @@ static void settle_partition(struct decision *d, struct review *v, const struct 
     }
 }
 
+// Updates the pending results of the response from the current image. The decision is only a view of that image, and gets no records.
 static struct review settle(struct meta *m, struct sessions *s, const struct meta_control *c, bool explains)
 {
     const struct kp_elect_leaders_response *out = c->response;

@@ -1,19 +1,25 @@
-// This file decides when preferred leaders are elected automatically (auto.leader.rebalance.enable).
+// This file decides when preferred leaders are elected automatically (auto.leader.rebalance.enable). elections.c runs the periodic
+// election. Two cases do not wait for it:
 //
-// After an outage the first broker to return leads everything. Those partitions do not wait for the periodic election: each goes
-// back to its preferred leader when that is in sync, once. A broker that gives up leaderships while it
-// serves is passed over for a while, so that leaders do not flap.
+// - After an outage the first broker to return leads everything. Such a partition is *displaced*, and goes back to its preferred leader
+//   as soon as that is in sync, once.
+// - A restarted broker is *owed* its leaderships, and gets them once it has been in all its ISRs for SETTLED_NS. A new controller
+//   cannot tell who has restarted, so it treats all brokers that way. A broker that restarts again within one interval is not owed
+//   them.
 //
-// A broker that comes back after a restart does not wait either, once it has been in sync for a while. A new controller cannot tell who
-// has restarted, so it treats all brokers that way.
+// A leader that leaves the ISR while its broker keeps running is *distrusted*: automatic elections pass that broker over for one
+// leader.imbalance.check.interval.seconds, doubled with each repetition up to 16. So leaders do not flap. All this state is only in
+// memory.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
 
-// Fetching does not show that others can reach it: DNS caches may keep its old address that long, and clients back off for 10 s.
+// A broker that fetches may still be unreachable for others: DNS caches may keep its old address this long, and clients back off for 10
+// s.
 static const uint64_t SETTLED_NS = 30 * SECOND;
 
+// Notes a leadership that is being returned, a leader that has resigned, and a partition that has become displaced.
 void balance_note(const struct change *c)
 {
     struct sessions *s = c->d->sessions;
@@ -23,7 +29,7 @@ void balance_note(const struct change *c)
     if (c->returns)
         session_of(s, c->replicas.v[0])->comeback.not_before = c->d->now + s->balance_interval;
     bool left = !c->drained && !ids_have(c->isr, was->leader) && ids_have(c->replicas, was->leader);
-    if (left && change_usable(c, was->leader) && balance_trusts(c->d, was->leader)) { // once for an incident
+    if (left && change_usable(c, was->leader) && balance_trusts(c->d, was->leader)) { // once per incident
         struct session *of = session_of(s, was->leader);
         bool again = of->trusted_at && c->d->now <= of->trusted_at + 2 * s->balance_interval;
         of->distrust = again ? SL_MIN(2 * of->distrust, 16 * s->balance_interval) : s->balance_interval;
@@ -41,6 +47,7 @@ bool balance_trusts(const struct decision *d, int32_t broker)
     return d->now >= session_of(d->sessions, broker)->trusted_at;
 }
 
+// Adds to `found` the partition's usable replicas that are out of the ISR, except those that a reassignment is adding.
 static struct ids add_outsiders(struct decision *d, const struct meta_topic *t, int32_t index,
                                 struct ids found)
 {
@@ -53,7 +60,7 @@ static struct ids add_outsiders(struct decision *d, const struct meta_topic *t, 
     return found;
 }
 
-// The brokers that serve and are out of an ISR: of any partition, or only where they may have been removed for being slow.
+// Returns the running brokers that are out of an ISR: of any partition, or only where they may have been removed for being slow.
 static struct ids outsiders(struct decision *d, bool of_any_partition)
 {
     struct ids found = {0};
@@ -76,6 +83,7 @@ struct ids balance_slow_brokers(struct decision *d)
 }
 
 // ---- a broker that comes back -------------------------------------------------------------------------------------------
+// Whether the broker is still owed its leaderships. Starts a new `comeback` if it has been unfenced since the last call.
 static bool is_owed(const struct decision *d, const struct meta_broker *b)
 {
     struct session *s = session_of(d->sessions, b->id);
@@ -119,7 +127,7 @@ void balance_settle(struct decision *d, struct ids brokers)
 }
 
 // ---- after an outage ----------------------------------------------------------------------------------------------------
-// True when nothing more is to be done for it.
+// Elects the preferred leader of a displaced partition if it is ready. Returns true if the entry can be dropped.
 static bool restore(struct decision *d, struct displaced x)
 {
     const struct meta_topic *t = meta_find_topic_id(d->img, &x.topic);

@@ -1,7 +1,12 @@
-// A registered broker goes through these states (KIP-631):
+// The controller's rules for registered brokers: BrokerHeartbeat, fencing, unregistration and AllocateProducerIds. A rule only adds
+// metadata records to a decision, which control.c commits. Heartbeats take a broker through these states (KIP-631):
 //
 //   fenced ──caught up──► serving ──WantShutDown──► shutting down ──the others know its successors──► fenced
 //      ▲─────────────────────┘ WantFence, or silence
+//
+// Each change of state also updates the leaders and ISRs of the broker's partitions (change.c). A heartbeat extends the session, and
+// reports offline and cordoned log directories. A broker whose directories are all offline is fenced. A request whose broker epoch is
+// not the registered one gets STALE_BROKER_EPOCH.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/meta/node_flags.h"
@@ -64,7 +69,8 @@ static registration_change change_of(const struct meta_broker *b)
     return r;
 }
 
-// Where a decision takes several batches, nobody is to see a fenced broker lead: its partitions go first.
+// The partitions' records come first, so that nobody sees a fenced broker lead if the decision takes several batches. `lingers`: the
+// broker goes on responding to clients for a moment at the end of its controlled shutdown.
 static void fence_broker(struct decision *d, int32_t id, bool lingers)
 {
     struct meta_broker *b = broker_edit(d, id);
@@ -128,6 +134,7 @@ static bool leads_any(const struct meta_image *img, int32_t id)
     return false;
 }
 
+// Whether all unfenced brokers that are not shutting down have applied the metadata up to `offset`.
 static bool others_applied(struct decision *d, int64_t offset)
 {
     for (uint32_t i = 0; i < d->img->brokers_n; i++)
@@ -137,7 +144,8 @@ static bool others_applied(struct decision *d, int64_t offset)
     return true;
 }
 
-// True when it may go: no broker sends clients to it any more.
+// One step of a controlled shutdown: moves the broker's leaderships away. Returns true when the broker may stop, because all others
+// know the new leaders and send no clients to it.
 static bool shut_down(struct decision *d, struct meta_broker *b)
 {
     registration_change r = change_of(b);
@@ -150,12 +158,12 @@ static bool shut_down(struct decision *d, struct meta_broker *b)
         return false;
     }
     struct session *s = session_of(d->sessions, b->id);
-    if (b->shutting_down && !s->moved_at) // it began under another controller
+    if (b->shutting_down && !s->moved_at) // the shutdown began under another controller
         s->moved_at = d->img->offset;
     return !b->shutting_down || others_applied(d, s->moved_at);
 }
 
-// False: none is left, which no record can say.
+// Removes the offline log directories from the registration. Returns false if none would be left, which no record can express.
 static bool take_offline_dirs(struct decision *d, struct meta_broker *b, const heartbeat *in)
 {
     registration_change r = change_of(b);
@@ -174,6 +182,7 @@ static bool take_offline_dirs(struct decision *d, struct meta_broker *b, const h
     return true;
 }
 
+// Records which log directories are cordoned (closed to new partitions), if that has changed.
 static void take_cordons(struct decision *d, const struct meta_broker *b, const heartbeat *in)
 {
     registration_change r = change_of(b);
@@ -192,7 +201,8 @@ static void take_cordons(struct decision *d, const struct meta_broker *b, const 
         recs_add(&d->rs, REC_BROKER_REGISTRATION_CHANGE, WITH_CORDONS, &r);
 }
 
-// Had it stayed silent, it would have led until its session's end. So no partition waits longer for it because it has come back.
+// A broker that was silent and now asks to be fenced has restarted. The partitions that it led last wait for it, since it may have
+// records that the others lack. They wait only until its old session would have expired, as they would have without the restart.
 static void note_restart(struct session *s, const struct meta_broker *b, const heartbeat *in)
 {
     if (s->silent && !b->fenced && in->want_fence && !SL_CANARY(LAST_LEADER_NOT_AWAITED))
@@ -206,7 +216,7 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
     if (!decision_knows(d, in->broker_id, in->broker_epoch))
         return KERR_STALE_BROKER_EPOCH;
     struct meta_broker *b = broker_edit(d, in->broker_id);
-    // One that has waited behind a slow commit extends the session, but its broker may have died since.
+    // A heartbeat that has waited behind a slow commit extends the session, but does not prove that its broker is still alive.
     bool is_alive = d->waited < d->sessions->term / 2 || SL_CANARY(STALE_HEARTBEAT_UNFENCES);
     bool was_silent = is_alive && session_of(d->sessions, b->id)->silent;
     note_restart(session_of(d->sessions, b->id), b, in);
@@ -219,14 +229,15 @@ int16_t rule_heartbeat(struct decision *d, struct meta_control *c)
         fence_broker(d, b->id, in->lingers);
     else if (b->fenced && out->is_caught_up && is_alive)
         unfence(d, b);
-    else if (!b->fenced && was_silent) // partitions may have waited for this sign of life
+    else if (!b->fenced && was_silent) // elections may have waited for this heartbeat
         broker_review(d, false);
     out->is_fenced = b->fenced;
     struct session *s = session_of(d->sessions, b->id);
     s->applied = in->current_metadata_offset;
     s->excess_epoch = in->excess_leader_epoch;
     s->lowered_capacity = (uint64_t)SL_MAX(in->lowered_metadata_bytes, INT64_C(0));
-    s->deadline = out->should_shut_down ? 0 : d->now + d->sessions->term; // its successor need not wait
+    // After a shutdown the next run need not wait for the session to expire.
+    s->deadline = out->should_shut_down ? 0 : d->now + d->sessions->term;
     return KERR_NONE;
 }
 

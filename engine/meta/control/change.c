@@ -1,7 +1,19 @@
-// This is the one place that elects leaders and writes PartitionChangeRecords for a cluster.
+// This is the one place that elects leaders and writes PartitionChangeRecords for a cluster. A rule calls change_begin, edits what it
+// wants, and calls change_settle and change_record. change_settle does this:
 //
-// Invariant, without unclean elections: every member of ISR and ELR has every record below the high watermark, and nobody
-// else leads. The ELR (KIP-966) holds who left the ISR while it was too small for the high watermark to move.
+// 1. Replicas leave the ISR if their broker is fenced or shutting down, or their log directory is offline.
+// 2. A reassignment completes if its new replicas are in sync.
+// 3. If a planned change would replace a working leader, that leader stays for now, and is asked to *hand over*: to let its followers
+//    catch up first (docs/internals/hand-over.md).
+// 4. A leader that is in the ISR stays. Otherwise the first usable replica in the ISR leads or, if that is empty, the first in the ELR.
+// 5. Without such a candidate a sole replica leads again. For other partitions recovery.c decides on an unclean election.
+//
+// A partition also stays without a leader while its last leader restarts, and rather than depend only on a *silent* broker, one that
+// has sent no heartbeat lately.
+//
+// Invariant, without unclean elections: every member of the ISR and the ELR has every record below the high watermark, and nobody else
+// leads. The ELR (eligible leader replicas, KIP-966) holds the replicas that left the ISR while it was too small for the high watermark
+// to advance.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/meta/node_flags.h"
@@ -71,6 +83,7 @@ void change_begin(struct change *c, struct decision *d, const struct meta_topic 
                          .moved = -1};
 }
 
+// The replica's log directory id: from this change, else from the metadata, else the default for a new replica.
 static struct sl_uuid reported_directory(const struct change *c, int32_t broker)
 {
     if (broker == c->moved)
@@ -81,7 +94,8 @@ static struct sl_uuid reported_directory(const struct change *c, int32_t broker)
     return place_directory(decision_broker(c->d, broker));
 }
 
-// NULL: the replica's id is not an unsynced one, or stands for no registered directory.
+// A replica that may have lost cached records reports an *unsynced id* in place of its directory's id (meta.h). Returns the real id, or
+// NULL if the reported one is not the unsynced id of a registered directory.
 static const struct sl_uuid *unsynced_directory(const struct change *c, int32_t broker)
 {
     const struct meta_broker *b = decision_broker(c->d, broker);
@@ -94,6 +108,7 @@ static const struct sl_uuid *unsynced_directory(const struct change *c, int32_t 
     return NULL;
 }
 
+// The directory id to be recorded. A replica with an unsynced id gets the real one back when it wins an unclean election.
 static struct sl_uuid directory_of(const struct change *c, int32_t broker)
 {
     const struct sl_uuid *real =
@@ -111,7 +126,7 @@ bool change_usable(const struct change *c, int32_t broker)
 {
     const struct meta_broker *b = decision_broker(c->d, broker);
     struct sl_uuid dir = directory_of(c, broker);
-    // A replica's broker may have come back as Kafka.
+    // Mirror and schema registry topics need a Sluice broker, and this replica's broker may have been restarted as Kafka.
     if ((c->topic->config->mirror || c->topic->config->registry) && c->d->img->clustered &&
         meta_broker_lacks(b, NEEDS_APPEND_AT))
         return false;
@@ -126,8 +141,8 @@ static void drop_unusable(struct change *c)
             c->isr = ids_without(c->d, c->isr, (struct ids){&all.v[i], 1});
 }
 
-// Done when the new replicas are in sync; when the partition gets fewer, all that stay have to be. Leaders foresee that
-// (hand_over_moves in engine/repl/roles.c).
+// A reassignment is complete when the added replicas are in sync. If the partition shrinks, all that stay have to be. Leaders predict
+// this result (hand_over_moves in engine/repl/roles.c).
 static void complete_reassignment(struct change *c)
 {
     if (!c->adding.n && !c->removing.n)
@@ -142,6 +157,8 @@ static void complete_reassignment(struct change *c)
     c->adding = c->removing = NOBODY;
 }
 
+// Returns the new ELR. It is empty while the ISR is large enough. Otherwise it has the old ELR and the old ISR, except for members of
+// the new ISR, removed replicas, and a replica that has lost records.
 static struct ids eligible(const struct change *c)
 {
     struct ids replicas =
@@ -159,7 +176,7 @@ static bool is_demoted(const struct change *c, int32_t broker)
     return node_flag_is_set(c->d->img, broker, NODE_FLAG_DEMOTED);
 }
 
-// Demoted brokers come last.
+// Returns the first usable replica that is in `among`, or NO_LEADER. Brokers that an operator has demoted come last.
 static int32_t first_usable(const struct change *c, struct ids among)
 {
     int32_t demoted = NO_LEADER;
@@ -197,7 +214,8 @@ static struct ids heard_of(const struct change *c, struct ids all)
     return heard;
 }
 
-// The last leader, if it is restarting and nobody is in sync. It may have records of acks=1 that the other eligible replicas lack.
+// Returns the last leader if it is restarting and nobody is in sync, else NO_LEADER. It may have records written with acks=1 that the
+// other eligible replicas lack.
 static int32_t expected_leader(const struct change *c)
 {
     const struct meta_partition *p = c->was;
@@ -213,6 +231,7 @@ static bool awaits_last_leader(const struct change *c)
     return last != NO_LEADER && !c->forced && !broker_serves(decision_broker(c->d, last));
 }
 
+// Chooses a leader from the ISR or the ELR, or returns NO_LEADER. A partition without a leader prefers a broker that is not silent.
 static int32_t elect_clean(const struct change *c)
 {
     int32_t expected = expected_leader(c);
@@ -227,7 +246,8 @@ static int32_t elect_clean(const struct change *c)
     return heard != NO_LEADER ? heard : first_usable(c, among);
 }
 
-// A leader that is demoted or removed only has to go, and any other successor has more of its acks=1 records than the laggard.
+// When a change goes ahead without a hand-over, this avoids the follower that the old leader reported as furthest behind: any other has
+// more of its acks=1 records. That applies only if the old leader is demoted or removed, so that any successor will do.
 static int32_t avoid_laggard(const struct change *c, int32_t elected)
 {
     int32_t old = c->was->leader;
@@ -241,8 +261,9 @@ static int32_t avoid_laggard(const struct change *c, int32_t elected)
     return other == NO_LEADER ? elected : other;
 }
 
-// Whether the leader would become the only replica known to have all records, though it may be dead. When all brokers fail
-// at once they are fenced one by one, and the last one's disk alone would decide whether the partition comes back.
+// Whether the chosen leader would become the only replica known to have all records, although it is silent and may be dead. When all
+// brokers fail at once they are fenced one by one, and the last one's disk alone would decide whether the partition comes back.
+// `whole`: the ISR before unusable replicas were dropped.
 static bool is_unproven_heir(const struct change *c, struct ids whole)
 {
     if (c->leader == NO_LEADER || c->isr.n > 1 || !is_silent(c, c->leader) || SL_CANARY(SILENT_SOLE_HEIR))
@@ -256,7 +277,8 @@ static bool is_unproven_heir(const struct change *c, struct ids whole)
     return false;
 }
 
-// Without the ELR nothing else would tell who may lead again.
+// Without the ELR feature a leaderless partition keeps its last ISR, since nothing else would tell who may lead again. Only a replica
+// that has lost records leaves it.
 static struct ids last_isr(const struct change *c, struct ids asked)
 {
     return SL_CANARY(LOST_STAYS_IN_ISR) ? asked : ids_without(c->d, asked, (struct ids){&c->lost, 1});
@@ -268,7 +290,7 @@ static bool leader_has_enough_replicas(const struct change *c)
     return ids_have(c->isr, c->was->leader) && c->isr.n >= needed;
 }
 
-// Coordinators write with acks=all, and their clients retry.
+// Internal topics need no hand-over: coordinators write with acks=all, and their clients retry.
 bool change_can_hand_over(const struct change *c)
 {
     return leader_has_enough_replicas(c) && !c->topic->internal &&
@@ -276,7 +298,8 @@ bool change_can_hand_over(const struct change *c)
            !SL_CANARY_OLD_CONTROLLER && !SL_CANARY(ELECTION_UNDRAINED);
 }
 
-// A return that its leader ignores must not hold up a reassignment.
+// A *return* gives a restarted preferred leader its leadership back. The present leader may ignore it, so none is made during a
+// reassignment, which it would hold up.
 bool change_may_return(const struct change *c)
 {
     if (c->adding.n || c->removing.n || !ids_equal(c->replicas, IDS(c->was, replicas)) ||
@@ -287,7 +310,9 @@ bool change_may_return(const struct change *c)
            broker_heard_lately(c->d, first) && asked_leader_version(c) >= META_HAND_OVER_DECLINES;
 }
 
-// Completes a reassignment. If that or an election would depose a leader that can hand over, it is asked to do so first.
+// Completes a reassignment. If that or a preferred election would replace a leader that can hand over, this sets c->hand_over instead,
+// and the leader stays. A pending hand-over carries over to the new state, but rule_repeat_hand_overs (c->repeats) withdraws a return
+// at its first run, and an election at its second.
 static void plan(struct change *c)
 {
     bool can_hand_over = change_can_hand_over(c), is_old = c->was->hand_over == HAND_OVER_OLD_ELECTION;
@@ -306,7 +331,7 @@ static void plan(struct change *c)
     if (!can_hand_over || c->drained || elect_clean(c) == c->was->leader)
         return;
     if (!ids_have(c->isr, c->was->leader))
-        *c = before;
+        *c = before; // the reassignment removes the leader, so it stays in progress
     c->hand_over = (int8_t)(c->preferred ? election : META_HAND_OVER_MOVE);
     c->preferred = false;
 }
@@ -343,7 +368,9 @@ void change_settle(struct change *c)
 }
 
 // ---- the record ---------------------------------------------------------------------------------------------------------
-// The last known leader keeps LOST until another leads (verdict.h). If all have lost records, its log has to compete too.
+// Returns the new LastKnownElr, which names the last leader of a leaderless partition. If that replica has reported lost records, it
+// stays unelectable until another leads (engine/meta/node/verdict.h). So the field is cleared if all replicas have lost records: its
+// log then has to compete too.
 static struct ids last_leader(const struct change *c)
 {
     if (!c->d->elr || c->leader != NO_LEADER || losses_cover_all(c))
@@ -351,7 +378,7 @@ static struct ids last_leader(const struct change *c)
     return c->was->leader != NO_LEADER ? only(c->d, c->was->leader) : IDS(c->was, last_known_elr);
 }
 
-// Puts a list that differs into the partition and into the record.
+// If `to` differs from the partition's list, puts it into the partition and into the record, and returns true.
 static bool set_list(struct ids to, const int32_t **have, uint32_t *have_n, int32_t **field, int32_t *field_n)
 {
     if (ids_equal(to, (struct ids){*have, *have_n}))
@@ -380,14 +407,14 @@ static bool set_directories(const struct change *c, struct meta_partition *p,
     return differs;
 }
 
-// A replica that leaves is fenced off by a new epoch.
+// Whether the leader epoch has to rise. It also does when a replica is removed, so that the new epoch fences that replica.
 static bool needs_epoch(const struct change *c)
 {
     return c->leader != c->was->leader || !ids_within(IDS(c->was, replicas), c->replicas) ||
            (c->d->level < MV_QUIET_SHRINK && !ids_within(IDS(c->was, isr), c->isr));
 }
 
-// Only what change_settle establishes by itself: the partition before it may be the work of Kafka's controller.
+// Asserts only what change_settle establishes by itself, because the previous state may be the work of Kafka's controller.
 static void assert_sound(const struct change *c, const struct meta_partition *p)
 {
     const struct meta_partition *was = c->was;
@@ -442,7 +469,7 @@ bool change_record(struct change *c)
     return true;
 }
 
-// ---- another min.insync.replicas ------------------------------------------------------------------------------------------
+// ---- a new min.insync.replicas --------------------------------------------------------------------------------------------
 void control_clear_elr(const struct meta_topic *t, struct recs *rs)
 {
     for (uint32_t i = 0; i < t->partitions_n; i++) {

@@ -1,4 +1,15 @@
-// The metadata's worker runs the controller's rules, for requests and periodically.
+// The main loop of the active controller. It runs the rules of control_private.h in the metadata's worker fiber, one at a time. Each
+// run is a *decision*: a rule turns the committed image into records, commit() appends them and publishes the new image, and only then
+// does the request get its response.
+//
+// Every TICK_MS, control_work also makes the most urgent periodic decision: fencing a crashed or expired broker, electing leaders for
+// partitions without one, checking *hand-overs* (planned leadership transfers), or electing preferred leaders.
+//
+// The worker never waits for a broker, or it would miss heartbeats. An unclean election first starts a *survey*, which queries the
+// replicas' logs in other fibers (log_survey.h), and is decided when that ends. A preferred election's response waits in awaited.c.
+//
+// A node that is not the active controller responds with NOT_CONTROLLER. If an append fails, the request gets that error, and nothing
+// has to be rolled back, because the image shows only committed records.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/meta/capacity.h"
@@ -13,30 +24,30 @@
 
 enum {
     TICK_MS = 125,
-    RECHECK_MS = 1000,
-    WATCH_MS = 1000,
-    RETURN_MS = 500,
-    REPEAT_MS = 30000,
-    UNCLEAN_ELECTION = 1
+    RECHECK_MS = 1000,   // until an election that was put off is tried again
+    WATCH_MS = 1000,     // between checks of pending hand-overs
+    RETURN_MS = 500,     // between checks for restarted brokers that get their leaderships back
+    REPEAT_MS = 30000,   // between repetitions of pending hand-overs
+    UNCLEAN_ELECTION = 1 // the ElectionType of ElectLeaders
 };
 
 struct control {
     struct meta *m;
     struct timer tick;
-    struct probes *probes;
+    struct probes *probes;       // detect crashed brokers (probe.h)
     struct log_surveys *surveys; // each for an ElectLeaders request, or for `periodic`
-    struct log_survey *periodic; // of the partitions without a leader; NULL: none
-    struct list_node awaited;    // awaited.c
+    struct log_survey *periodic; // the survey for the partitions without a leader; NULL: none
+    struct list_node awaited;    // ElectLeaders requests that wait for hand-overs (awaited.c)
     bool stopped;
-    // while active
+    // The rest is used only while this node is the active controller. Times are ns of the reactor's clock.
     struct sessions sessions;
-    uint64_t balance_at, leaderless_at; // the next periodic elections
-    uint64_t repeat_at;                 // and the next rule_repeat_hand_overs
-    uint64_t watch_at;                  // and rule_watch_hand_overs
-    uint64_t return_at;                 // and rule_return_leaderships
+    uint64_t balance_at, leaderless_at; // when rule_balance and rule_leaderless are due
+    uint64_t repeat_at;                 // when rule_repeat_hand_overs is due
+    uint64_t watch_at;                  // when rule_watch_hand_overs is due
+    uint64_t return_at;                 // when rule_return_leaderships is due
     int32_t crashed;                    // the last broker that was fenced before its session ended
-    uint64_t crash_hold_until;          // no other one is before then, unless that one is back
-    int64_t restored_at;                // the metadata offset at which displaced partitions were last checked
+    uint64_t crash_hold_until; // no other broker is fenced early before this, unless that one is back
+    int64_t restored_at;       // the metadata offset at which displaced partitions were last checked
 };
 
 // ---- decisions ----------------------------------------------------------------------------------------------------------
@@ -45,7 +56,7 @@ static void begin(struct meta *m, struct decision *d)
     decision_begin(d, m, m->control ? &m->control->sessions : NULL, reactor_now(m->r));
 }
 
-// Appends the records, publishes the image and ends the decision. A Kafka error.
+// Appends the records, publishes the image and ends the decision. Returns a Kafka error code.
 static int16_t commit(struct meta *m, struct decision *d)
 {
     // A decision rests on the newest image, and a broker's epoch is the offset at which it expects its record.
@@ -61,6 +72,7 @@ static int16_t commit(struct meta *m, struct decision *d)
         m->control->leaderless_at = 0;
     if (d->elects_at && m->control)
         m->control->leaderless_at = SL_MIN(m->control->leaderless_at, d->elects_at);
+    // A registration that only raises the broker's progress counter needs no new image.
     bool shows = !d->amends || !m->only_progress;
     decision_end(d);
     if (any && !rc && shows)
@@ -76,8 +88,8 @@ static void resume_job(struct meta *m, void *job)
     meta_work(m);
 }
 
-// The worker must not wait for brokers: it would hear no heartbeats. So the request is decided on trial, to see which logs
-// matter, and is queued again when their replicas have responded.
+// An unclean ElectLeaders request needs the replicas' log ends, but the worker must not wait for brokers. So a trial decision finds out
+// which logs matter, and the request is queued again when their survey has ended.
 bool control_defers(struct meta *m, struct meta_job *job)
 {
     struct meta_control *ask = job->req;
@@ -125,7 +137,7 @@ static void decide(struct meta *m, const struct meta_job *job, const struct log_
 bool op_control(struct meta *m, struct meta_job *job)
 {
     struct log_survey *s = m->control ? log_surveys_find(m->control->surveys, job) : NULL;
-    if (s && m->control->stopped) // the survey was cut short
+    if (s && m->control->stopped) // the shutdown has aborted the survey
         decision_refuse(job->req, KERR_NOT_CONTROLLER);
     else
         decide(m, job, log_survey_results(s));
@@ -162,7 +174,7 @@ static void fence(struct meta *m, int32_t broker, const char *why)
     session_of(&m->control->sessions, broker)->deadline = 0;
     begin(m, &d);
     rule_fence(&d, broker);
-    commit(m, &d); // if it fails the session is over still, and the next tick tries again
+    commit(m, &d); // if this fails the session is still expired, and the next tick tries again
 }
 
 void control_fence_last_run(struct meta *m)
@@ -207,7 +219,7 @@ static void return_leaderships(struct meta *m)
     begin(m, &d);
     if (!rule_return_leaderships(&d))
         m->control->return_at = d.now + RETURN_MS * MS;
-    if (d.rs.n) // the next repetition withdraws them
+    if (d.rs.n) // the next repetition withdraws these requests, so they get a full period
         m->control->repeat_at = d.now + REPEAT_MS * MS;
     commit(m, &d);
 }
@@ -221,7 +233,7 @@ static void repeat_hand_overs(struct meta *m)
     commit(m, &d);
 }
 
-// Only while no request is queued: a leader's report may be among them.
+// Runs only while no request is queued, because a leader's report may be among those requests.
 static void watch_hand_overs(struct meta *m)
 {
     struct decision d;
@@ -238,6 +250,7 @@ static void resume_periodic(struct meta *m, void *control)
     meta_work(m);
 }
 
+// Elects leaders for the partitions without one, with the results of the last survey. Starts a new survey if some need one.
 static void elect_leaderless(struct meta *m)
 {
     struct control *c = m->control;
@@ -246,7 +259,8 @@ static void elect_leaderless(struct meta *m)
     begin(m, &d);
     d.logs = log_survey_results(used);
     bool more = rule_leaderless(&d);
-    // The elections that were put off would be missing from a survey begun now, and ask for the next one: the next tick has all.
+    // A survey begun now would lack the elections that were put off, and these would then need a survey of their own. So none begins:
+    // at the next tick all of them ask for one together.
     bool surveys = d.wanted && (!d.recheck || SL_CANARY(SURVEYS_ALTERNATE));
     if (d.wanted || !more) {
         log_survey_free(used);
@@ -257,7 +271,8 @@ static void elect_leaderless(struct meta *m)
     commit(m, &d);
 }
 
-// A fault on this side must not take all brokers out, so a further finding waits until the last such broker is back. -1: none.
+// Returns a broker that the probes found crashed, or -1. A network fault on the controller's side must not fence all brokers. So a
+// further finding waits until the last such broker is back, or for one session.
 static int32_t take_crashed(struct control *c, uint64_t now)
 {
     if (broker_serves(meta_find_broker(&c->m->image->pub, c->crashed)) && !SL_CANARY(SECOND_CRASH_WAITS))
@@ -267,7 +282,7 @@ static int32_t take_crashed(struct control *c, uint64_t now)
     return probes_take_gone(c->probes);
 }
 
-// One decision a tick: heartbeats are heard in between.
+// Makes at most one decision per tick, so that heartbeats are handled in between.
 void control_work(struct meta *m)
 {
     struct control *c = m->control;
@@ -331,7 +346,7 @@ void control_reconfigured(struct meta *m)
         m->control->leaderless_at = 0;
 }
 
-// ---- life ---------------------------------------------------------------------------------------------------------------
+// ---- start and stop -----------------------------------------------------------------------------------------------------
 void control_start(struct meta *m)
 {
     if (m->control)
@@ -361,7 +376,8 @@ void control_activate(struct meta *m)
     c->repeat_at = now + REPEAT_MS * MS;
     features_check_elr(m);
     c->balance_at = now + balance_interval(m);
-    for (uint32_t i = 0; i < img->brokers_n; i++) // the last controller may have been a broker, too
+    // The last controller may have crashed, and been a broker too.
+    for (uint32_t i = 0; i < img->brokers_n; i++)
         probes_suspect(c->probes, img->brokers[i].id);
 }
 

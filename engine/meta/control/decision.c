@@ -1,4 +1,8 @@
-// This file gives a decision its view of the metadata, and selects the rule for each request.
+// A *decision* is one run of a controller's rule, which turns a request into metadata records and a response. This file selects the
+// rule for each API, and gives the decision its view of the metadata: the committed image, overlaid with the partitions and the one
+// broker registration that it has changed so far. control.c commits the records; control_private.h has the contracts.
+//
+// A decision's memory is one arena, which decision_end frees. Lack of memory is a panic.
 #include "engine/meta/control/control_private.h"
 
 #include "proto/gen/allocate_producer_ids_response.h"
@@ -14,10 +18,11 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+// A partition that the decision has changed.
 struct changed {
     UT_hash_handle hh;
-    const void *of; // the image's partition
-    const struct meta_partition *now;
+    const void *of;                   // the key: the partition's address in the image
+    const struct meta_partition *now; // its new state
 };
 
 void *control_array(struct arena *a, int64_t n, size_t size)
@@ -104,7 +109,7 @@ void decision_note(struct decision *d, const struct meta_topic *t, int32_t index
 struct rule {
     int16_t api;
     int16_t (*decide)(struct decision *d, struct meta_control *c);
-    size_t error_at;
+    size_t error_at; // the byte offset of error_code in the response struct
 };
 #define ERROR_OF(message) offsetof(struct kp_##message##_response, error_code)
 static const struct rule RULES[] = {
@@ -118,7 +123,7 @@ static const struct rule RULES[] = {
     {KEY_ASSIGN_REPLICAS_TO_DIRS, rule_assign_dirs, ERROR_OF(assign_replicas_to_dirs)},
 };
 
-// Also empties the answer.
+// Returns the rule for the request's API, and resets the response to its defaults.
 static const struct rule *rule_of(struct meta_control *c)
 {
     size_t i = 0;

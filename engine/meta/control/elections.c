@@ -1,5 +1,12 @@
-// This file runs the elections that an operator requests and the periodic ones, which no change of a broker's
-// state causes.
+// The controller's elections that no change of a broker's state causes: ElectLeaders requests, and the periodic passes over all
+// partitions. This file selects the partitions and builds the responses; change.c chooses each leader.
+//
+// A preferred election usually only asks the present leader to *hand over*, that is, to let its followers catch up first. The
+// partition's result is then REQUEST_TIMED_OUT for now, and awaited.c replaces it when the leader has changed. A forced election skips
+// the hand-over, and may lose records written with acks=1.
+//
+// Each partition gets its own error code. A request that names too many partitions gets POLICY_VIOLATION, and so does a preferred
+// election while one of the partition's brokers is at its limit of leader epochs.
 #include "engine/meta/control/control_private.h"
 
 #include "proto/gen/elect_leaders_request.h"
@@ -10,9 +17,15 @@
 typedef struct kp_elect_leaders_response_replica_election_result out_topic;
 typedef struct kp_elect_leaders_response_partition_result out_part;
 
+// PREFERRED and UNCLEAN are the types of ElectLeaders. The others are internal:
+//   AS_CONFIGURED          periodic, for a leaderless partition; unclean if the topic allows that
+//   PREFERRED_IF_TRUSTED   periodic; passes over brokers that have resigned lately or may be slow (balance.c)
+//   PREFERRED_BY_FORCE     requested with the Force flag; does not wait for a hand-over
+//   RETURN                 gives a restarted broker its leaderships back
 enum election { PREFERRED = 0, UNCLEAN = 1, AS_CONFIGURED, PREFERRED_IF_TRUSTED, PREFERRED_BY_FORCE, RETURN };
-enum { ELECTIONS_AT_ONCE = 1000 };
+enum { ELECTIONS_AT_ONCE = 1000 }; // records of one periodic decision
 
+// Runs one election, and returns the partition's error code. `slow`: the brokers that PREFERRED_IF_TRUSTED passes over.
 static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t index, enum election type,
                      struct ids slow)
 {
@@ -31,7 +44,7 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     if (type != AS_CONFIGURED)
         c.unclean = c.forced = type == UNCLEAN;
     change_settle(&c);
-    if (c.hand_over) { // awaited.c has the result
+    if (c.hand_over) { // awaited.c sets the final result
         change_record(&c);
         if (requested)
             asked_note_request(&c);
@@ -46,6 +59,7 @@ static int16_t elect(struct decision *d, const struct meta_topic *t, int32_t ind
     return requested ? KERR_PREFERRED_LEADER_NOT_AVAILABLE : KERR_ELIGIBLE_LEADERS_NOT_AVAILABLE;
 }
 
+// Asks the leader to hand over to the first replica, if that is among the restarted brokers in `owed`.
 static void give_back(struct decision *d, const struct meta_topic *t, int32_t index, struct ids owed)
 {
     struct change c;
@@ -57,7 +71,8 @@ static void give_back(struct decision *d, const struct meta_topic *t, int32_t in
     change_record(&c);
 }
 
-// `brokers`: those that are owed a RETURN, or else the slow ones.
+// Runs elections over all partitions. Returns true if it stopped at ELECTIONS_AT_ONCE. `brokers`: for RETURN those that get their
+// leaderships back, otherwise the slow ones.
 static bool elect_some(struct decision *d, enum election type, struct ids brokers)
 {
     for (uint32_t i = 0; i < d->img->topics_n; i++)
@@ -108,7 +123,7 @@ void rule_repeat_hand_overs(struct decision *d)
 }
 
 // ---- ElectLeaders -------------------------------------------------------------------------------------------------------
-// A log has at most one entry for each epoch so far, so the epoch stands in for their number.
+// A log has at most one entry for each leader epoch so far, so the partition's epoch is an upper bound of their number.
 bool epochs_exceed_limit(const struct change *c, struct ids brokers, char *why, size_t cap)
 {
     const struct sessions *all = c->d->sessions;
@@ -126,6 +141,7 @@ bool epochs_exceed_limit(const struct change *c, struct ids brokers, char *why, 
     return false;
 }
 
+// Whether a preferred election would add a leader epoch beyond a broker's limit.
 static bool is_refused(struct decision *d, const struct meta_topic *t, int32_t index, char *why, size_t cap)
 {
     struct change c;
@@ -145,7 +161,7 @@ static const char *message_of(int16_t error, enum election type)
                                : "The partition has no replica that can lead.";
 }
 
-static out_part answer_one(struct decision *d, struct meta_control *c, struct kp_str name, int32_t index)
+static out_part elect_requested(struct decision *d, struct meta_control *c, struct kp_str name, int32_t index)
 {
     int8_t type = ((const struct kp_elect_leaders_request *)c->request)->election_type;
     const struct meta_topic *t = meta_find_topic(d->img, name.p, (size_t)name.n);
@@ -170,13 +186,13 @@ static out_part answer_one(struct decision *d, struct meta_control *c, struct kp
     return o;
 }
 
-// Partitions that need no election are left out.
+// For a request that names no partitions. Those that need no election are left out of the response.
 static void whole_topic(struct decision *d, struct meta_control *c, const struct meta_topic *t, out_topic *o)
 {
     o->topic = control_text(c->arena, "%s", t->name);
     o->partition_result = control_array(c->arena, t->partitions_n, sizeof(out_part));
     for (uint32_t k = 0; k < t->partitions_n; k++) {
-        out_part p = answer_one(d, c, o->topic, (int32_t)k);
+        out_part p = elect_requested(d, c, o->topic, (int32_t)k);
         if (p.error_code != KERR_ELECTION_NOT_NEEDED)
             o->partition_result[o->partition_result_n++] = p;
     }
@@ -189,7 +205,7 @@ static void named(struct decision *d, struct meta_control *c,
     o->partition_result_n = in->partitions_n;
     o->partition_result = control_array(c->arena, in->partitions_n, sizeof(out_part));
     for (int32_t k = 0; k < in->partitions_n; k++)
-        o->partition_result[k] = answer_one(d, c, in->topic, in->partitions[k]);
+        o->partition_result[k] = elect_requested(d, c, in->topic, in->partitions[k]);
 }
 
 int16_t rule_elect_leaders(struct decision *d, struct meta_control *c)

@@ -1,10 +1,16 @@
-// See log_report.h.
+// Builds a replica's list of leader epochs from its responses, and compares two replicas' logs for an unclean election. log_report.h
+// has the contracts, and docs/internals/controller.md the proofs.
+//
+// The epochs are queried one at a time, from the last one backwards, until one ends below the high watermark. Two such lists show the
+// offset at which the logs diverge. A log *covers* another if it provably has all of its committed records. A missing or implausible
+// response ends the queries; what is unknown then counts as not proven.
 #include "engine/meta/control/log_report.h"
 
 #include "engine/base/err.h"
 
 // ---- learning a log's epochs --------------------------------------------------------------------------------------------
-// Kafka does not report its last record's epoch. That is searched for upwards, from the epoch of the largest timestamp.
+// Kafka does not report its last record's epoch. For such a broker the queries first search upwards for it, from the epoch of the
+// record with the largest timestamp.
 void log_report_begin_epochs(struct log_report *r)
 {
     struct log_position *last = &r->by[BY_LAST_EPOCH];
@@ -40,7 +46,8 @@ void log_report_take_epoch(struct log_report *r, const struct log_epoch_reply *i
 }
 
 // ---- comparing two logs -------------------------------------------------------------------------------------------------
-// `epoch` is before the log's last. All records from the result's end on are of later epochs.
+// Returns the log's largest epoch up to `epoch` and its end offset, or else the earliest one that was queried. All records from that
+// offset on have later epochs. `epoch` is below the log's last.
 static struct log_position end_of(const struct log_report *r, int32_t epoch)
 {
     struct log_position at = r->by[BY_LAST_EPOCH];
@@ -49,7 +56,7 @@ static struct log_position end_of(const struct log_report *r, int32_t epoch)
     return at;
 }
 
-// The last leader had all that was committed before its epoch, and so has a log with a record of that epoch.
+// Whether the log has a record of the last epoch that had a leader. That leader had all that was committed before, so this log has too.
 static bool follows_last_leader(const struct log_report *r)
 {
     return r->by[BY_LAST_EPOCH].epoch == r->leader_epoch - 1;
@@ -64,13 +71,13 @@ bool log_report_covers(const struct log_report *a, const struct log_report *b)
         return false;
     if (own.epoch == other.epoch || own.epoch < 0 || other.epoch < 0) // no epoch: all records have expired
         return own.end >= other.end;
-    // Its high watermark is no proof: it may be from before an unclean election that this replica has missed.
+    // The high watermark of `a` is no proof here: it may be from before an unclean election that this replica has missed.
     if (own.epoch < other.epoch)
         return false;
     struct log_position shared = end_of(a, other.epoch);
     if ((shared.epoch == other.epoch && shared.end >= other.end) || follows_last_leader(a))
         return true;
-    // If they differ at a committed record, the other one was never committed, nor any behind it.
+    // The logs diverge at shared.end. If the record of `a` there is committed, that of `b` never was, nor any behind it.
     return (a->high_watermark > shared.end || a->high_watermark >= other.end) &&
            b->high_watermark <= shared.end;
 }

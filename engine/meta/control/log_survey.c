@@ -1,4 +1,11 @@
-// See log_survey.h. Each broker of a survey has a fiber and a connection.
+// A *survey* asks the replicas of leaderless partitions how far their logs reach, for an unclean election. log_survey.h has the
+// contract, and says which brokers support which request.
+//
+// Each broker gets a *visit*: a fiber with a connection of its own. It sends DescribeLogDirs, two ListOffsets, and then one Fetch for
+// each leader epoch, and fills in that broker's reports (log_report.h). The last visit to end calls the survey's `done`.
+//
+// After a transient error a visit starts over, every RETRY_MS until the survey's deadline. Then, or after a permanent error, it logs a
+// warning. What the broker has reported so far is kept, and the rest stays unknown.
 #include "engine/meta/control/log_survey.h"
 
 #include "engine/base/must.h"
@@ -13,6 +20,8 @@
 #include "proto/gen/list_offsets_request.h"
 #include "proto/gen/list_offsets_response.h"
 
+// ANY_REPLICA and ANY_REPLICA_AS_NODE are replica ids with which a broker responds although it does not lead. LATEST and MAX_TIMESTAMP
+// are the special timestamps of ListOffsets.
 enum { RETRY_MS = 100, ANY_REPLICA = -2, ANY_REPLICA_AS_NODE = -3, LATEST = -1, MAX_TIMESTAMP = -3 };
 enum { FETCH_VERSION = 12 }; // the only one with both topic names and diverging epochs
 
@@ -20,24 +29,24 @@ struct visit {
     struct visit *next;
     struct log_survey *of;
     int32_t broker;
-    bool as_node; // its principal lacks Read, so it fetches with ClusterAction
+    bool as_node; // the controller's principal lacks Read, so it fetches with ClusterAction
     struct peer peer;
-    struct arena arena; // of one attempt's requests and responses
+    struct arena arena; // for one attempt's requests and responses
 };
 struct log_survey {
     struct list_node node;
     struct log_surveys *all;
-    struct log_queries queries;
+    struct log_queries queries; // the partitions, and the reports that the visits fill in
     struct visit *visits;
-    uint32_t running;
-    uint64_t deadline;
+    uint32_t running;  // visits that have not ended
+    uint64_t deadline; // ns of the reactor's clock; 0: the survey was aborted
     void (*done)(struct meta *m, void *owner);
     void *owner;
 };
 struct log_surveys {
     struct meta *m;
     struct list_node list;
-    struct fiber_wait fibers;
+    struct fiber_wait fibers; // counts the visits of all surveys
 };
 
 // ---- requests -----------------------------------------------------------------------------------------------------------
@@ -79,7 +88,8 @@ static struct kp_list_offsets_request offsets_request(struct visit *v, int64_t t
     return q;
 }
 
-// No record has the epoch of a partition without a leader: a broker that reports that one has not looked at its log.
+// No record has the epoch of a partition without a leader. A broker that returns that epoch, as Kafka does, has not looked at its log,
+// so its last epoch stays unknown.
 static void take_offset(struct log_report *r, int64_t timestamp,
                         const struct kp_list_offsets_response_list_offsets_partition_response *in)
 {
@@ -93,7 +103,7 @@ static void take_offset(struct log_report *r, int64_t timestamp,
     }
 }
 
-// -EAGAIN: the broker's metadata is behind.
+// Returns 0 or -errno; -EAGAIN if the broker's metadata is behind.
 static int query_offsets(struct visit *v, int64_t timestamp)
 {
     struct kp_list_offsets_request q = offsets_request(v, timestamp);
@@ -142,7 +152,8 @@ static int query_sizes(struct visit *v)
     return rc;
 }
 
-// Only a leader responds to OffsetForLeaderEpoch. But any replica reports where an epoch ends to a fetcher that claims more of it.
+// Only a leader responds to OffsetForLeaderEpoch. But if a Fetch claims to have more of an epoch than exists, any replica reports where
+// that epoch ends, as the diverging epoch.
 static struct kp_fetch_request epochs_request(struct visit *v)
 {
     const struct log_query *all = v->of->queries.all;
@@ -169,7 +180,7 @@ static struct kp_fetch_request epochs_request(struct visit *v)
     return q;
 }
 
-// False: it has no partition that was asked for.
+// Takes the epochs from a Fetch response. Returns false if it has none of the partitions that were asked for.
 static bool take_epochs(struct visit *v, const struct kp_fetch_response *in)
 {
     bool any = false, denied = false;
@@ -191,7 +202,7 @@ static bool take_epochs(struct visit *v, const struct kp_fetch_response *in)
             else
                 r->next_epoch = -1;
         }
-    v->as_node |= denied && !any; // once the topics that it may read are done
+    v->as_node |= denied && !any; // switch only once the topics that the principal may read are done
     return any || denied;
 }
 
@@ -226,7 +237,8 @@ static const struct meta_endpoint *endpoint_with(const struct meta_broker *b, in
     return NULL;
 }
 
-// A node that is only a controller has no inter-broker listener. It tries what it uses towards other controllers, else plaintext.
+// Connects to the broker's inter-broker listener. A node that is only a controller does not know that listener. It takes the first one
+// with the security protocol of its controller listener, or else a plaintext one.
 static int open_connection(struct visit *v)
 {
     const struct meta *m = v->of->all->m;
@@ -255,7 +267,7 @@ static int attempt(struct visit *v)
     return rc ? rc : query_epochs(v);
 }
 
-// A broker opens its listeners only after it is unfenced.
+// Whether another attempt may succeed. A refused connection may: a broker opens its listeners only after it is unfenced.
 static bool is_transient(int rc)
 {
     return rc && rc != -ENOENT && rc != -ENOPROTOOPT && rc != -EPROTONOSUPPORT && rc != -EINVAL &&

@@ -1,7 +1,11 @@
-// This file remembers which replicas have lost records in a log directory that is present.
+// The active controller remembers which replicas have lost records although their log directory is present. If that holds for all
+// replicas of a leaderless partition, waiting for a disk brings nothing back, and recovery.c may elect the most complete one.
 //
-// A replica whose disk is only unmounted assigns LOST too, so the metadata cannot tell them apart afterwards. A controller that has not
-// seen the reports itself leaves the election to the operator.
+// A replica reports a loss by assigning itself to the directory LOST. It is noted here if its previous directory is still registered,
+// and forgotten once the replica is in the ISR again.
+//
+// A replica whose disk is only unmounted assigns LOST too, so the metadata cannot tell the two cases apart afterwards. These notes are
+// only in memory: a controller that has not seen the reports itself leaves the election to the operator.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/must.h"
@@ -13,7 +17,7 @@ struct loss_key {
 struct loss {
     UT_hash_handle hh;
     struct loss_key key;
-    struct sl_uuid dir;
+    struct sl_uuid dir; // the replica's directory id before it assigned LOST
 };
 
 static struct loss *find(const struct change *c, int32_t broker)
@@ -33,6 +37,7 @@ static void forget(const struct change *c, int32_t broker)
     free(x);
 }
 
+// Whether `dir` is one of the broker's online directories, or the id that stands for one after a loss of cached records.
 static bool is_registered(const struct meta_broker *b, const struct sl_uuid *dir)
 {
     for (uint32_t i = 0; b && i < b->dirs_n; i++) {

@@ -1,11 +1,18 @@
-// This file places the replicas of new partitions on brokers. Each goes to the best broker that has none of
-// its partition yet, judged by, in this order: how many of them its rack has; whether it is fenced; whether it
-// is second behind this leader too often, and how many of this topic it has (with two replicas in the other order);
-// how many of those share a storage thread with this one; how many it has in all.
-// Leaders are unfenced, and counted apart. So a topic is spread evenly over brokers and their threads, also
-// when a broker stops, and a new broker gets what is left over until it has caught up.
+// The controller places the replicas of new partitions on brokers here. It places all leaders first, then all second replicas, and so
+// on. Each replica goes to the best broker that does not have its partition yet. The criteria are, in this order:
 //
-// The controller does not know a broker's number of storage threads, which may change. It counts for all that a broker can choose.
+// 1. The fewest replicas of this partition in the broker's rack.
+// 2. Not fenced; for a leader, not demoted either.
+// 3. Not too often the second replica behind this leader, since the second replica takes over when the leader stops.
+// 4. The fewest replicas of this topic. With two replicas this comes before 3.
+// 5. The fewest of those on the storage thread that would get this one.
+// 6. The fewest replicas of all topics.
+//
+// Leaders are counted separately. So a topic is spread evenly over brokers and their threads, also when a broker stops, and a new
+// broker gets what is left over until it has caught up. The controller does not know a broker's number of storage threads, which may
+// change, so it counts for each power of two up to THREADS_MAX.
+//
+// Placement cannot fail: the caller has checked that there are enough brokers (replication_check).
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/rand.h"
@@ -14,34 +21,35 @@
 #include "engine/shard/shard.h"
 
 enum { THREADS_MAX = 16 };
-enum { SLACK = 1 }; // successions beyond an even share, which leave a choice for the later criteria
+enum { SLACK = 1 }; // second places allowed beyond an even share, to leave the later criteria a choice
 
+// A broker that takes new replicas.
 struct candidate {
     const struct meta_broker *b;
-    uint32_t rack;         // the number of the first candidate in it
-    uint32_t in_rack;      // of that one: the replicas of this partition in its rack
-    uint32_t leads, holds; // of this topic
-    uint32_t all_leads, all_holds;
-    uint32_t
-        *succeeds;  // by the leader's number: the partitions of this topic in which it is the second replica
-    uint32_t heirs; // the candidates that can be second behind it
-    // Of this topic, as follower and as leader: [n + i] counts those on thread i of n, for each power of two.
+    uint32_t rack;         // its rack, as the index of the first candidate in that rack
+    uint32_t in_rack;      // only in that first candidate: this partition's replicas in the rack
+    uint32_t leads, holds; // partitions of this topic in which it is the first replica, and any replica
+    uint32_t all_leads, all_holds; // the same over all topics
+    // By the leader's index: that leader's partitions of this topic in which this broker is the second replica.
+    uint32_t *succeeds;
+    uint32_t heirs; // unfenced candidates in other racks, which can be second behind it
+    // Its replicas of this topic as follower [0] and as leader [1]. Entry n + i counts those on thread i of n, for each power of two.
     uint32_t on_thread[2][2 * THREADS_MAX];
     bool demoted;
 };
 // The replica that is being placed.
 struct slot {
     bool leader;
-    bool left_over;                 // not every broker gets another one
-    uint32_t thread;                // of THREADS_MAX
+    bool left_over;                 // it is in the last round, in which not every broker gets one
+    uint32_t thread;                // its storage thread, if the broker has THREADS_MAX
     const struct candidate *behind; // the leader, if this is the second replica; else NULL
-    bool last;                      // a follower, after which no other could even the replicas out
+    bool last;                      // it is the last follower, so no later replica could even the counts out
 };
 struct placer {
     struct candidate *v;
     uint32_t n;
     struct sl_rand rand;
-    unsigned needs;
+    unsigned needs; // the abilities that brokers must have (replica_needs.h)
 };
 
 struct sl_uuid place_directory(const struct meta_broker *b)
@@ -78,7 +86,7 @@ static void count_topic(struct placer *pl, const struct meta_topic *t)
     }
 }
 
-// The topic's id would only renumber the threads.
+// A zero topic id will do, since the real one would only renumber the threads.
 static uint32_t thread_of(uint32_t partition)
 {
     return shard_of(&(struct sl_uuid){0}, (int32_t)partition, THREADS_MAX);
@@ -90,6 +98,7 @@ static void add_to_thread(struct candidate *c, bool leader, uint32_t thread)
         c->on_thread[leader][n + thread % n]++;
 }
 
+// Counts the candidate's replicas of this topic that would share a storage thread with the new one.
 static uint32_t sharing_thread(const struct candidate *c, const struct slot *s)
 {
     uint32_t sum = 0;
@@ -108,7 +117,7 @@ static void count_threads(struct placer *pl, const struct meta_topic *t)
     }
 }
 
-// NULL: it takes no new replicas.
+// Returns NULL if the broker takes no new replicas.
 static struct candidate *find_candidate(const struct placer *pl, int32_t id)
 {
     for (struct candidate *c = pl->v; c < pl->v + pl->n; c++)
@@ -134,7 +143,7 @@ static void count_successors(struct placer *pl, const struct meta_topic *t)
     }
 }
 
-// By how many it would exceed an even share of the leader's partitions, which it takes over when that leader stops.
+// By how many partitions the candidate would exceed an even share of being second behind this leader.
 static uint32_t excess_successions(const struct placer *pl, const struct candidate *c, const struct slot *s)
 {
     if (!s->behind)
@@ -193,7 +202,7 @@ static bool better(const struct placer *pl, const struct candidate *a, const str
     return false;
 }
 
-// The i-th replica of a partition. The search begins anywhere, so that the same brokers do not always meet.
+// Places the i-th replica of a partition. The search begins at a random broker, so that ties do not always pair the same brokers.
 static void place_one(struct placer *pl, int32_t *replicas, uint32_t i, const struct slot *s)
 {
     struct candidate *best = NULL;
@@ -220,7 +229,7 @@ static void place_one(struct placer *pl, int32_t *replicas, uint32_t i, const st
     add_to_thread(best, s->leader, s->thread);
 }
 
-// All leaders first, then all their first successors, and so on: each rank is spread by itself.
+// Returns `factor` broker ids for each of `n` new partitions, in `a`. `t` is NULL for a new topic.
 const int32_t *placer_place(struct placer *pl, struct arena *a, const struct meta_topic *t, uint32_t n,
                             uint32_t factor)
 {

@@ -1,4 +1,9 @@
-// See probe.h.
+// The controller detects a crashed broker by opening connections to its listener; probe.h has the rules.
+//
+// There is one probe for each other broker, advanced by probes_step. It first tries to reach the broker once, with growing pauses,
+// because refusals count only at an address that has worked. Then it rests until the broker is suspected, and makes up to SUSPECT_TRIES
+// attempts. REFUSALS refused connections in a row mean that the broker is gone. A success, a timeout or any other error resets that
+// count. A probe starts over when its broker is fenced or registers anew.
 #include "engine/meta/control/probe.h"
 
 #include "engine/client/link.h"
@@ -9,20 +14,20 @@
 enum {
     REFUSALS = 2,
     SUSPECT_TRIES = 8,  // a dying process closes its connections a moment before its listeners
-    PATIENCE_STEPS = 8, // of one attempt
+    PATIENCE_STEPS = 8, // the timeout of one attempt, in calls of probes_step
     PAUSE_STEPS_MAX = 1 << 12,
 };
 
 struct probe {
     struct list_node node;
-    int32_t id;
-    int64_t epoch;
+    int32_t id;    // the broker's id
+    int64_t epoch; // its broker epoch; -1: it is not registered
     struct link link;
-    bool open, judged; // the link; its result was taken, or is of no use
-    bool reached;
+    bool open, judged;        // `link` is in use; its result was taken, or is to be ignored
+    bool reached;             // the broker has accepted a connection in this epoch
     uint32_t age;             // steps since the last attempt began
-    uint32_t pause;           // steps between attempts to reach it for the first time
-    uint32_t tries, refusals; // of a suspect: left; in a row
+    uint32_t pause;           // steps between attempts until the broker is first reached
+    uint32_t tries, refusals; // while it is suspected: attempts left; refusals in a row
 };
 struct probes {
     struct reactor *r;
@@ -46,6 +51,7 @@ static struct probe *find(struct probes *p, int32_t id)
     return NULL;
 }
 
+// Counts the result of an attempt that has ended or timed out, and closes its connection, which may take further steps.
 static void take_result(struct probe *x)
 {
     if (!x->link.met && x->age < PATIENCE_STEPS)

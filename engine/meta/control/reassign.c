@@ -1,5 +1,9 @@
-// This file begins and cancels reassignments (KIP-455). While one runs, the replicas are the target followed
-// by those that will go; change.c completes it.
+// The controller's rule for AlterPartitionReassignments (KIP-455), which begins and cancels reassignments. While one runs, the
+// partition's replicas are the target followed by those that will be removed. change.c completes it when the new replicas are in sync.
+//
+// Each partition gets its own error. A reassignment is refused if its target is malformed or breaks a guard rail (guard_rails.h), or if
+// a new broker lacks a feature or the memory for the replica. A cancellation is refused if the original replicas could lead only after
+// an unclean election.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/meta/capacity.h"
@@ -20,8 +24,9 @@ static int16_t cancel(struct change *c, char *why, size_t cap)
         return KERR_NO_REASSIGNMENT_IN_PROGRESS;
     struct ids original = ids_without(c->d, c->replicas, c->adding);
     if (ids_have(c->adding, c->was->leader) && original.n && ids_within(original, c->isr) &&
-        change_can_hand_over(
-            c)) { // it becomes the opposite move, which ends as soon as the leader has handed over
+        change_can_hand_over(c)) {
+        // An added replica leads. So this becomes the opposite reassignment, which ends as soon as that leader has let its followers
+        // catch up and handed over.
         c->replicas = ids_join(c->d, original, c->adding);
         c->removing = c->adding;
     } else {
@@ -41,6 +46,7 @@ static int16_t cancel(struct change *c, char *why, size_t cap)
     return KERR_NONE;
 }
 
+// Begins a reassignment to `target`, or redirects one. `any_factor`: the request allows a change of the replication factor.
 static int16_t begin(struct change *c, struct ids target, bool any_factor, char *why, size_t cap)
 {
     uint32_t factor = c->replicas.n - c->removing.n;
@@ -48,7 +54,7 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     bool alone = !c->d->img->clustered;
     if (error || (alone && ids_equal(target, c->replicas)))
         return error;
-    if (alone) { // on a directory that a larger cluster left
+    if (alone) { // a standalone broker, perhaps with the metadata that a cluster left
         snprintf(why, cap, "Replicas on other brokers are not moved.");
         return KERR_INVALID_REPLICA_ASSIGNMENT;
     }
@@ -59,7 +65,7 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     // A partition that has too few replicas may still move, or get more.
     if (target.n < factor && guard_rails_check_replication(c->d->img->config, target.n, why, cap))
         return KERR_POLICY_VIOLATION;
-    // A replica that is out of sync may be dead, and must be replaceable.
+    // A replica that is out of sync may be dead, and must be replaceable. So some limits apply only if all are in sync.
     bool whole = c->isr.n + c->adding.n >= c->replicas.n;
     if (whole && !ids_equal(target, c->replicas) && epochs_exceed_limit(c, target, why, cap))
         return KERR_POLICY_VIOLATION;
@@ -71,11 +77,12 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     error = capacity_admit(c->d->state, &c->d->rs, growth, why, cap);
     if (error)
         return error;
-    // Who was being added and still is wanted has yet to catch up.
+    // A replica that was being added, and is still wanted, stays in `adding`: it has yet to catch up.
     struct ids original = ids_without(c->d, c->replicas, c->adding);
     c->removing = ids_without(c->d, c->replicas, target);
     c->replicas = ids_join(c->d, target, c->removing);
-    // Beside a sole original replica, one that is no longer wanted stays marked too. recovery.c elects the former after a crash.
+    // If there is only one original replica, added replicas that are no longer wanted stay in `adding` too. That is how recovery.c
+    // recognizes the sole original, which it elects after a crash.
     c->adding = ids_without(c->d, original.n == 1 ? c->replicas : target, original);
     c->unclean = false; // a new replica is empty
     change_settle(c);
@@ -83,8 +90,8 @@ static int16_t begin(struct change *c, struct ids target, bool any_factor, char 
     return KERR_NONE;
 }
 
-static out_part answer_one(struct decision *d, struct meta_control *ask, struct kp_str name,
-                           const in_part *in)
+static out_part reassign_one(struct decision *d, struct meta_control *ask, struct kp_str name,
+                             const in_part *in)
 {
     const struct meta_topic *t = meta_find_topic(d->img, name.p, (size_t)name.n);
     bool any_factor = ((const request *)ask->request)->allow_replication_factor_change;
@@ -126,7 +133,7 @@ int16_t rule_reassign(struct decision *d, struct meta_control *c)
         out->responses[i].partitions = parts;
         out->responses[i].partitions_n = in->topics[i].partitions_n;
         for (int32_t k = 0; k < in->topics[i].partitions_n; k++)
-            parts[k] = answer_one(d, c, in->topics[i].name, &in->topics[i].partitions[k]);
+            parts[k] = reassign_one(d, c, in->topics[i].name, &in->topics[i].partitions[k]);
     }
     return KERR_NONE;
 }

@@ -1,13 +1,22 @@
-// If a partition has no in-sync or eligible replica, the most complete log wins the election (KIP-966's
-// unclean recovery). The same holds when all of those may have lost records that they had cached.
-// With unclean elections off, the winner must be proven to have every committed record that another replica has (log_report.h).
+// Unclean leader elections (KIP-966's unclean recovery). If a partition has no usable in-sync or eligible (ELR) replica, the replica
+// with the most complete log wins. recovery_elect distinguishes these cases:
 //
-// The rules do no I/O. One that needs to know the replicas' logs notes that in its decision and elects nobody; control.c has them
+// 1. All members of the ISR and the ELR are back after a crash with write caching, and may lack cached records. The longest log wins.
+// 2. An operator has named the leader in sluice.unclean.leader.
+// 3. The topic or an ElectLeaders request allows an unclean election. The most complete running replica wins.
+// 4. Unclean elections are off, but some replica must have every committed record that is left (recovers_by_itself). Once all replicas
+//    are back, the most complete one wins if it provably has every committed record of the others (log_report.h).
+//
+// This file does no I/O. When it needs the replicas' log ends, it notes that in the decision and elects nobody. control.c has them
 // queried (log_survey.h), and runs the rule again with the results.
+//
+// If no case applies, or the logs may have diverged, the partition stays without a leader. Once all its brokers are running, an error
+// in the log tells the operator what to do.
 #include "engine/meta/control/control_private.h"
 
 enum { TOPIC_NAME_MAX = 255, KEY_MAX = sizeof(int32_t) + TOPIC_NAME_MAX, LOGGED_MAX = 100 };
 
+// A partition whose election needs the log ends of these replicas.
 struct log_wanted {
     struct log_wanted *next;
     const struct meta_topic *topic;
@@ -16,7 +25,8 @@ struct log_wanted {
 };
 
 // ---- queries ------------------------------------------------------------------------------------------------------------
-// By name, since the responses have no topic ids. No topic has a longer one.
+// Builds a query's key, and returns its length. The key has the topic's name, since the responses have no topic ids. No topic has a
+// name longer than TOPIC_NAME_MAX.
 static size_t key_of(char key[KEY_MAX], struct kp_str topic, int32_t index)
 {
     size_t n = (size_t)SL_MIN(SL_MAX(topic.n, 0), (int32_t)TOPIC_NAME_MAX);
@@ -91,24 +101,25 @@ struct candidate {
     int32_t id;
     int64_t broker_epoch;
     bool lost;                       // it is known to have lost records
-    const struct log_report *report; // NULL: it was not queried in its present run
-    struct log_position at;          // by the ballot's measure
+    const struct log_report *report; // NULL: not queried since its broker last registered
+    struct log_position at;          // how far its log reaches, by the ballot's measure
 };
+// The candidates of one election.
 struct ballot {
-    struct candidate *v; // the usable replicas, in the partition's order
-    struct ids ids;
-    uint32_t queried, responded;
-    enum log_measure measure;
+    struct candidate *v;         // the usable replicas, in the partition's order
+    struct ids ids;              // their broker ids; ids.n is also the length of `v`
+    uint32_t queried, responded; // how many have a report; how many have a known `at`
+    enum log_measure measure;    // how their logs are compared
 };
 
-// The last leader stays eligible until it registers with a loss.
+// The last leader stays in the ELR until it reports a loss. So if it is not there, it has lost records.
 static bool has_lost(const struct change *c, int32_t broker)
 {
     return broker == c->lost ||
            (ids_have(IDS(c->was, last_known_elr), broker) && !ids_have(IDS(c->was, elr), broker));
 }
 
-// The best one of those that the most replicas have reported.
+// Returns the measure that the most replicas have reported; on a tie, the better one.
 static enum log_measure common_measure(const struct ballot *b)
 {
     uint32_t count[LOG_MEASURES] = {0};
@@ -122,6 +133,7 @@ static enum log_measure common_measure(const struct ballot *b)
     return best;
 }
 
+// Lists the candidates with their reports. Reports from another leader epoch or broker epoch are ignored.
 static struct ballot ballot_of(const struct change *c)
 {
     struct decision *d = c->d;
@@ -149,7 +161,7 @@ static struct ballot ballot_of(const struct change *c)
     return b;
 }
 
-// A log whose records have all expired has an end and no epoch.
+// Whether log `a` reaches further than `b`: by epoch, then by end. A log whose records have all expired has an end and no epoch.
 static bool has_more(const struct candidate *a, const struct candidate *b)
 {
     if (a->at.epoch >= 0 && b->at.epoch >= 0 && a->at.epoch != b->at.epoch)
@@ -157,7 +169,7 @@ static bool has_more(const struct candidate *a, const struct candidate *b)
     return a->at.end != b->at.end ? a->at.end > b->at.end : b->lost && !a->lost;
 }
 
-// Without reports: every loss comes with a new registration, so the oldest is the least likely to have had one.
+// Ranks replicas without reports. Every loss comes with a new registration, so the oldest is the least likely to have had one.
 static bool is_safer(const struct candidate *a, const struct candidate *b)
 {
     return a->lost != b->lost ? b->lost : a->broker_epoch < b->broker_epoch;
@@ -176,7 +188,8 @@ static bool covers_all(const struct ballot *b, const struct candidate *best)
     return true;
 }
 
-// The longest log with committed records that `latest` lacks, or else that one.
+// `latest` has the latest epoch, but may lack records that another replica saw committed. Returns the longest log that has those
+// records, or else `latest`.
 static const struct candidate *keep_committed(const struct ballot *b, const struct candidate *latest)
 {
     const struct candidate *best = NULL;
@@ -190,6 +203,7 @@ static const struct candidate *keep_committed(const struct ballot *b, const stru
     return best && !SL_CANARY(LATER_EPOCH_WINS) ? best : latest;
 }
 
+// A replica that has not responded ranks below one that has records, but above one that is empty or known to have lost records.
 static const struct candidate *most_complete(const struct ballot *b)
 {
     const struct candidate *longest = NULL, *unknown = NULL;
@@ -207,8 +221,9 @@ static const struct candidate *most_complete(const struct ballot *b)
 }
 
 // ---- electing -----------------------------------------------------------------------------------------------------------
-// Without the ELR, the loss of the ISR's last member leaves no record of who else had everything. With min.insync.replicas above 1
-// somebody had: once all replicas are back, one of them has every acknowledged record.
+// Whether the controller may elect although unclean elections are off. Without the ELR feature, the loss of the ISR's last member
+// leaves no record of who else had everything. With min.insync.replicas above 1 some replica had: once all are back, one of them has
+// every acknowledged record.
 static bool recovers_by_itself(const struct change *c)
 {
     const struct meta_partition *p = c->was;
@@ -219,7 +234,8 @@ static bool recovers_by_itself(const struct change *c)
            (!p->last_known_elr_n && c->topic->config->min_insync_replicas > 1);
 }
 
-// That holds only for fewer lost disks than min.insync.replicas, unless no disk is away. Sizes prove nothing.
+// Whether the reports bear recovers_by_itself out. All replicas must have responded, and with offsets, since sizes prove nothing. Fewer
+// than min.insync.replicas may be empty, unless all are, or all have reported a loss on a disk that is present.
 static bool has_all_records(const struct change *c, const struct ballot *b, const struct candidate *best)
 {
     uint32_t empty = 0;
@@ -229,7 +245,8 @@ static bool has_all_records(const struct change *c, const struct ballot *b, cons
            (best->at.end == 0 || empty < c->topic->config->min_insync_replicas || losses_cover_all(c));
 }
 
-// After a restart of all brokers the one with the empty disk may be back first. The others get one session.
+// After a restart of all brokers, the one with the empty disk may be back first. So a winner that is empty or has lost records waits
+// one session for the other replicas.
 static bool awaits_others(const struct change *c, const struct ballot *b, const struct candidate *best)
 {
     struct sessions *s = c->d->sessions;
@@ -306,7 +323,8 @@ static void log_divergence(const struct change *c, const struct ballot *b, const
     sbuf_free(&text);
 }
 
-// The setting names the leader epoch, so one that is left behind decides no later election.
+// Returns the replica that sluice.unclean.leader names, or NO_LEADER. The setting includes the leader epoch, so a forgotten one decides
+// no later election.
 static int32_t chosen_by_operator(const struct change *c)
 {
     const struct leader_choice *x = &c->topic->config->unclean_leader;
@@ -327,13 +345,14 @@ static int32_t chosen_by_operator(const struct change *c)
 }
 
 // ---- after a crash of all replicas that use write caching -----------------------------------------------------------------
+// A *member* is in the ISR or the ELR.
 static bool is_member(const struct change *c, int32_t broker)
 {
     return broker != c->lost && (ids_have(IDS(c->was, isr), broker) || ids_have(IDS(c->was, elr), broker));
 }
 
-// The members of the ISR and the ELR are back, each with an unsynced id or without its disk. This goes by their reports and not by the
-// topic's settings, which may have changed since.
+// Whether all members are back, each without its disk or with an *unsynced* directory id, by which it reports that it may have lost
+// cached records. At least one must have such an id. The topic's settings are not used, since they may have changed.
 static bool all_are_unsynced(const struct change *c)
 {
     bool any = false;
@@ -349,7 +368,7 @@ static bool all_are_unsynced(const struct change *c)
 }
 
 // Only members are sure to have the batches of completed transactions. Another replica may have a later epoch and lack them, so it wins
-// only with a log that continues the best member's. NULL: a member has not responded.
+// only with a log that continues the best member's. Returns NULL if a member has not responded.
 static const struct candidate *longest_unsynced(const struct change *c, const struct ballot *b)
 {
     const struct candidate *best = NULL;
@@ -369,8 +388,8 @@ static const struct candidate *longest_unsynced(const struct change *c, const st
     return best;
 }
 
-// Brokers that crash together are fenced one by one, so the longest log may be outside the ELR. It gets half a session: after a whole one
-// the members resume by themselves, as they do under other controllers.
+// Brokers that crash together are fenced one by one, so the longest log may be outside the ELR. The election waits half a session for
+// such replicas: after a whole one the members resume by themselves, as they do under other controllers.
 static bool awaits_non_members(const struct change *c, const struct ballot *b)
 {
     struct sessions *s = c->d->sessions;

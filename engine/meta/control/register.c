@@ -1,5 +1,11 @@
-// This file decides which brokers and controllers may register. A refused broker gets an error code and no
-// text, so the reason goes to the controller's log.
+// The controller's rules for BrokerRegistration and ControllerRegistration.
+//
+// Each process of a broker registers with an incarnation id. A new incarnation starts fenced, and its broker epoch is the offset of its
+// record. Unless it proves that it has all records of the previous one, it also leaves the eligible leader replicas (ELR) of its
+// partitions. The same incarnation may register again to update its registration, and keeps its epoch.
+//
+// A broker is refused for a wrong cluster id, a malformed or outdated request, a node id or directory id that is in use, or a feature
+// level that it does not support. The response has an error code and no text, so the reason goes to the controller's log.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/meta/node/incarnation.h"
@@ -12,6 +18,7 @@
 
 typedef struct kp_broker_registration_request registration;
 
+// The longest list in a request; Kafka's reserved directory ids; Kafka's security protocols.
 enum { LIST_MAX = 1024, RESERVED_DIRS = 100, PROTOCOLS = 4 };
 
 static int16_t refuse(const registration *in, int16_t error, const char *why, const char *what)
@@ -54,7 +61,7 @@ static int16_t check_feature(const registration *in, const char *name, int16_t l
     return KERR_NONE;
 }
 
-// Every node reads what is recorded: upstream's stop at a security protocol that they do not know.
+// Every node reads what is recorded, and Kafka's nodes stop at a security protocol that they do not know.
 static bool well_formed(const registration *in)
 {
     bool ok = in->broker_id >= 0 && in->listeners_n <= LIST_MAX && in->features_n <= LIST_MAX &&
@@ -64,14 +71,16 @@ static bool well_formed(const registration *in)
     return ok;
 }
 
-// Whether it has all that `old` had. It cannot name the epoch of a life that ended while its registration was under way.
+// Whether the new incarnation has all records that `old` had. It shows that by naming the old broker epoch. It cannot know the epoch of
+// a run that ended during its registration, so an incarnation id that descends from the old one counts too.
 static bool is_successor(const struct meta_broker *old, const registration *in)
 {
     return in->previous_broker_epoch == old->epoch ||
            (in->previous_broker_epoch >= 0 && incarnation_descends(&in->incarnation_id, &old->incarnation));
 }
 
-// A successor need not wait out the session of a broker that has given all away, if it comes from that broker's disks.
+// Whether another process may still be running with this node id. A successor, which has the old broker's disks, need not wait for the
+// session to expire once that broker is fenced.
 static bool id_in_use(struct decision *d, const struct meta_broker *old, const registration *in)
 {
     if (!old || sl_uuid_eq(&old->incarnation, &in->incarnation_id) || SL_CANARY_KAFKA3_CONTROLLER)
@@ -79,7 +88,8 @@ static bool id_in_use(struct decision *d, const struct meta_broker *old, const r
     return !old->fenced || (session_of(d->sessions, old->id)->deadline > d->now && !is_successor(old, in));
 }
 
-// A running broker registers again and again. A request that was delayed must not bring back its old listeners, or its incarnation.
+// A running broker registers again and again, with a rising *progress* counter (engine/meta/node/progress.c). A delayed request has a
+// lower one, and must not bring back old listeners or an old incarnation.
 static bool is_outdated(const struct decision *d, const registration *in)
 {
     const struct broker_state *old = state_broker((struct meta *)d->state, in->broker_id);
@@ -119,7 +129,7 @@ static int16_t check(struct decision *d, const struct meta_broker *old, const re
     return error;
 }
 
-// Requests and records of brokers and of controllers have these lists, each under types of its own.
+// Copies listeners and features from a request into a record. It is a macro because each message has its own types for them.
 #define COPY_LISTS(d, r, in)                                                                                 \
     do {                                                                                                     \
         (r).end_points_n = (in)->listeners_n;                                                                \
@@ -167,7 +177,7 @@ int16_t rule_register_broker(struct decision *d, struct meta_control *c)
     if (error)
         return error;
     bool again = old && sl_uuid_eq(&old->incarnation, &in->incarnation_id);
-    bool whole = again || (old && is_successor(old, in));
+    bool whole = again || (old && is_successor(old, in)); // the broker has lost no records
     d->amends = again && !old->fenced && d->level >= MV_DIRECTORIES &&
                 (int32_t)old->dirs_n == in->log_dirs_n &&
                 !memcmp(old->dirs, in->log_dirs, old->dirs_n * sizeof(*old->dirs));

@@ -1,5 +1,13 @@
-// Brokers report which replicas are in sync (AlterPartition), and in which directories they are
-// (AssignReplicasToDirs).
+// The controller's rules for what brokers report about their replicas.
+//
+// With AlterPartition a leader *proposes* a new ISR. The proposal is accepted only if it names the partition's current leader epoch and
+// partition epoch, and all its members are usable. Sluice adds two uses: a replica *resigns* by proposing the ISR without itself, and a
+// leader reports that it is ready for a planned change of leader (a *hand-over*).
+//
+// With AssignReplicasToDirs a broker says which log directory has a replica. The directory LOST means that the replica may lack
+// records, and removes it from the ISR and the eligible leader replicas (ELR).
+//
+// change.c carries both out. Each partition gets its own error code; a wrong broker epoch fails the whole request.
 #include "engine/meta/control/control_private.h"
 
 #include "proto/gen/alter_partition_request.h"
@@ -8,16 +16,17 @@
 #include "proto/gen/assign_replicas_to_dirs_response.h"
 
 typedef struct kp_alter_partition_request_partition_data proposal;
-typedef struct kp_alter_partition_response_partition_data verdict;
+typedef struct kp_alter_partition_response_partition_data partition_result;
 
-// At most. Brokers may have a shorter broker.session.timeout.ms than their controller, and judge silence by theirs.
+// The cap on the age of a recent heartbeat. Brokers may have a shorter broker.session.timeout.ms than their controller, and judge
+// silence by their own.
 static const uint64_t LATELY_NS = 5000ull * 1000 * 1000;
 
 // ---- the ISR ------------------------------------------------------------------------------------------------------------
 static int16_t check_epochs(const struct meta_partition *p, int32_t sender, const proposal *in, bool resigns)
 {
     if (in->leader_epoch > p->leader_epoch || in->partition_epoch > p->partition_epoch)
-        return KERR_NOT_CONTROLLER; // the sender has them from a newer one
+        return KERR_NOT_CONTROLLER; // the sender has these epochs from a newer controller
     if (SL_CANARY(PROPOSAL_NOT_JOURNALED) && sender == p->leader)
         return KERR_NONE;
     if (in->leader_epoch < p->leader_epoch)
@@ -45,7 +54,7 @@ static int16_t check_members(const struct change *c, const proposal *in)
     if (c->recovering && (in->leader_recovery_state != 1 || c->isr.n > 1 || !c->was->recovering))
         return KERR_INVALID_REQUEST;
     for (uint32_t i = 0; i < c->isr.n; i++) {
-        // KIP-903: what an earlier life of a broker has fetched says nothing of this one.
+        // KIP-903: what a broker fetched in an earlier broker epoch says nothing about its log now.
         int64_t epoch = in->new_isr_n > 0 ? -1 : in->new_isr_with_epochs[i].broker_epoch;
         if (!change_usable(c, c->isr.v[i]) || (epoch != -1 && !decision_knows(c->d, c->isr.v[i], epoch)))
             return KERR_INELIGIBLE_REPLICA;
@@ -53,7 +62,7 @@ static int16_t check_members(const struct change *c, const proposal *in)
     return KERR_NONE;
 }
 
-// A new controller has heard nobody yet.
+// A new controller gives every broker a session without having heard it; `applied` is -1 until the first heartbeat.
 bool broker_heard_lately(struct decision *d, int32_t broker)
 {
     const struct session *s = d->sessions ? session_of(d->sessions, broker) : NULL;
@@ -61,8 +70,8 @@ bool broker_heard_lately(struct decision *d, int32_t broker)
            s->deadline + SL_MIN(d->sessions->term / 2, LATELY_NS) > d->now + d->sessions->term;
 }
 
-// Sluice's own: a leader or a follower proposes an ISR without itself. It leaves as it would by being fenced, into the ELR if too few
-// remain. Beyond min.insync.replicas it could not lead again, so a leader leaves only to a successor that is alive.
+// A leader or a follower proposes the ISR without itself. It leaves as if it were fenced, into the ELR if too few remain. If
+// min.insync.replicas remain it could not be elected again, so a leader may resign only to a successor that sends heartbeats.
 static int16_t resign(struct change *c, int32_t sender)
 {
     struct ids rest = ids_without(c->d, IDS(c->was, isr), (struct ids){&sender, 1});
@@ -77,8 +86,8 @@ static int16_t resign(struct change *c, int32_t sender)
     return stays ? KERR_NONE : KERR_NEW_LEADER_ELECTED;
 }
 
-// The leader withdraws the proposal, and stops waiting for the replicas that it added. A delayed copy of it must not be carried out
-// once they are eligible again: a new partition epoch voids every copy.
+// After INELIGIBLE_REPLICA the leader withdraws its proposal, and stops waiting for the replicas that it added. A delayed copy of the
+// request must not succeed once they are eligible again. So this raises the partition epoch, which invalidates every copy.
 static void void_copies(struct decision *d, const struct meta_topic *t, int32_t index)
 {
     struct change c;
@@ -100,8 +109,8 @@ static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t
     int16_t error = check_epochs(c.was, sender, in, resigns);
     if (error)
         return error;
-    c.drained =
-        in->hand_over && !SL_CANARY_OLD_CONTROLLER; // in a resignation: the broker stops, and is not sick
+    // In a resignation this flag means that the broker is shutting down, and not unhealthy.
+    c.drained = in->hand_over && !SL_CANARY_OLD_CONTROLLER;
     if (resigns)
         return resign(&c, sender);
     error = check_members(&c, in);
@@ -109,22 +118,23 @@ static int16_t alter_one(struct decision *d, const struct meta_topic *t, int32_t
         void_copies(d, t, in->partition_index);
     if (error)
         return error;
-    // The leader waits for a new partition epoch, also if the election is not wanted any more.
+    // A leader that has handed over waits for a new partition epoch, even if the election is no longer wanted.
     c.touch = c.drained;
     change_settle(&c);
     change_record(&c);
     return c.leader == sender ? KERR_NONE : KERR_NEW_LEADER_ELECTED;
 }
 
-// Unlike Kafka's controller it names the successor too: a leader on a slow disk sends its clients there before it has the record.
-// It also acknowledges what its own disk lacks, so it must not be in the ELR, which the response cannot show.
+// Whether the response includes the partition's state. Unlike Kafka's controller, this one also gives it to a replaced leader: one with
+// a slow disk can then send its clients to the successor before it has the metadata record. That broker also acknowledges records that
+// its own disk lacks. So it gets no state while it is in the ELR, which the response cannot show.
 static bool reports_state(int16_t error, const struct meta_partition *p, int32_t sender)
 {
     bool deposed = error == KERR_NEW_LEADER_ELECTED || error == KERR_FENCED_LEADER_EPOCH;
     return !error || (deposed && !meta_ids_have(p->elr, p->elr_n, sender) && !SL_CANARY(SUCCESSOR_UNNAMED));
 }
 
-static void tell_state(struct arena *a, const struct meta_partition *p, verdict *out)
+static void fill_state(struct arena *a, const struct meta_partition *p, partition_result *out)
 {
     out->leader_id = p->leader;
     out->leader_epoch = p->leader_epoch;
@@ -145,7 +155,7 @@ int16_t rule_alter_partition(struct decision *d, struct meta_control *c)
     out->topics = control_array(c->arena, in->topics_n, sizeof(*out->topics));
     for (int32_t i = 0; i < in->topics_n; i++) {
         const struct meta_topic *t = meta_find_topic_id(d->img, &in->topics[i].topic_id);
-        verdict *v = control_array(c->arena, in->topics[i].partitions_n, sizeof(*v));
+        partition_result *v = control_array(c->arena, in->topics[i].partitions_n, sizeof(*v));
         out->topics[i].topic_id = in->topics[i].topic_id;
         out->topics[i].partitions = v;
         out->topics[i].partitions_n = in->topics[i].partitions_n;
@@ -153,7 +163,7 @@ int16_t rule_alter_partition(struct decision *d, struct meta_control *c)
             v[k].partition_index = in->topics[i].partitions[k].partition_index;
             v[k].error_code = alter_one(d, t, in->broker_id, &in->topics[i].partitions[k]);
             if (reports_state(v[k].error_code, decision_partition(d, t, v[k].partition_index), in->broker_id))
-                tell_state(c->arena, decision_partition(d, t, v[k].partition_index), &v[k]);
+                fill_state(c->arena, decision_partition(d, t, v[k].partition_index), &v[k]);
         }
     }
     return KERR_NONE;

@@ -1,9 +1,14 @@
-// Brokers' sessions exist only in the active controller's memory.
+// The active controller's table of broker sessions. Each heartbeat extends a session to one *term*, broker.session.timeout.ms
+// (brokers.c). After half a term without one the broker is *silent*, which makes elections cautious about it. After a whole term
+// sessions_expired returns it, and control.c fences it.
+//
+// Sessions exist only in memory, so a new controller gives every unfenced broker a full term. Time in which the controller itself was
+// paused does not count against a session.
 #include "engine/meta/control/control_private.h"
 
 #include <stdlib.h>
 
-#define STOOD_STILL_NS 1000000000ull
+#define STOOD_STILL_NS 1000000000ull // a longer gap between two checks is a pause of the controller
 
 struct session *session_of(struct sessions *s, int32_t id)
 {
@@ -26,7 +31,8 @@ void sessions_begin(struct sessions *s, const struct meta_image *img, uint64_t t
     s->term = term;
     s->looked = now;
     for (uint32_t i = 0; i < img->brokers_n; i++) {
-        // A controller that stops without a quorum appends its own broker's fencing, and commits that only when it is restarted.
+        // A node that stops without a quorum appends its own broker's fencing, and commits that only after its restart. So the
+        // partitions that this broker led last wait one term for it.
         if (img->brokers[i].fenced && img->brokers[i].id == img->node_id)
             session_of(s, img->node_id)->expected_until = now + term;
         if (img->brokers[i].fenced)
@@ -47,8 +53,8 @@ void sessions_free(struct sessions *s)
     *s = (struct sessions){0};
 }
 
-// Time in which the controller stood still counts against nobody: it heard no heartbeat because it did not listen. A whole
-// new term would let a controller that stalls every few seconds keep a dead broker for ever.
+// Extends the sessions by the time for which the controller was paused, and could not receive heartbeats. A whole new term would let a
+// controller that stalls every few seconds keep a dead broker for ever.
 static void excuse_pause(struct sessions *s, uint64_t now)
 {
     uint64_t gap = now - s->looked;
