@@ -1,6 +1,11 @@
-// This file applies ACL records, builds the set that images share, and implements the controller's operation.
+// ACLs in the cluster metadata: this file applies ACL records, builds the immutable set that metadata images share, and carries out
+// CreateAcls and DeleteAcls on the controller (acls.h).
 //
-// The state is the last frozen set and the changes since, by id. Freezing makes a new set only if there are changes.
+// The state is the last *frozen* (immutable) set, and a table of the changes since then. Each new image freezes the state, which builds
+// a new set only if there are changes. A request is turned into records, which are appended atomically and then published.
+//
+// A request fails as a whole: if this node is not the active controller, it names too many ACLs, a node could not hold them
+// (capacity.h), or the append fails. Startup fails if the metadata has ACLs and no authorizer is configured.
 #include "engine/meta/acls.h"
 
 #include "engine/meta/capacity.h"
@@ -10,18 +15,18 @@
 
 #include <stdlib.h>
 
-enum { MATCHES_PER_TURN = 1 << 15 };
+enum { MATCHES_PER_TURN = 1 << 15 }; // ACLs that a deletion compares before it yields to other work
 
 struct frozen_acls {
-    uint32_t refs; // images and the controller
-    uint64_t version;
+    uint32_t refs;    // held by images and by the controller's state
+    uint64_t version; // of the first image that had this set
     struct acl_set *set;
 };
 struct acl_change {
     UT_hash_handle hh; // by acl.id
     struct acl acl;
     bool removed;
-    char text[];
+    char text[]; // the strings that `acl` points to
 };
 
 // ---- records ---------------------------------------------------------------------------------------------------------
@@ -30,7 +35,7 @@ static size_t text_size(const struct acl *a)
     return (size_t)a->name.n + (size_t)a->principal.n + (size_t)a->host.n;
 }
 
-// Copies its texts to `to`, which has text_size bytes.
+// Copies the ACL's strings to `to`, which has text_size bytes, and points the ACL at the copies.
 static void texts_move(struct acl *a, char *to)
 {
     struct acl_text *all[] = {&a->name, &a->principal, &a->host};
@@ -177,7 +182,7 @@ int acls_check_enforced(const struct meta *m, char *err, size_t cap)
 }
 
 // ---- the controller's operation --------------------------------------------------------------------------------------
-static void *room(struct meta_acls *q, size_t n, size_t size)
+static void *alloc_array(struct meta_acls *q, size_t n, size_t size)
 {
     void *p = arena_zalloc(&q->arena, (n + 1) * size);
     if (!p)
@@ -198,9 +203,10 @@ static int by_acl(const void *a, const void *b)
     return acl_cmp(&(*(struct meta_acl_item *const *)a)->acl, &(*(struct meta_acl_item *const *)b)->acl);
 }
 
+// Adds a record for each new ACL. Sorting finds the duplicates within the request; those and existing ACLs are skipped.
 static void create_all(struct meta *m, struct meta_acls *q, struct recs *rs)
 {
-    struct meta_acl_item **sorted = room(q, q->n, sizeof(struct meta_acl_item *));
+    struct meta_acl_item **sorted = alloc_array(q, q->n, sizeof(struct meta_acl_item *));
     struct capacity_growth growth = {0};
     char why[META_MESSAGE_MAX];
     for (uint32_t i = 0; i < q->n; i++)
@@ -222,7 +228,8 @@ static void create_all(struct meta *m, struct meta_acls *q, struct recs *rs)
         refuse(q, KERR_POLICY_VIOLATION, CAPACITY_EXCEEDED);
 }
 
-// `gone`: for each ACL of the set, whether an earlier filter took it. `left`: how many the answer may still list.
+// Adds the removal records for one filter. Returns false if a limit is exceeded. `gone`: for each ACL of the set, whether an earlier
+// filter has removed it. `left`: how many ACLs the response may still list.
 static bool remove_matching(const struct acl_set *set, struct meta_acls *q, struct meta_acl_item *it,
                             bool *gone, uint32_t *left, struct recs *rs)
 {
@@ -233,12 +240,12 @@ static bool remove_matching(const struct acl_set *set, struct meta_acls *q, stru
     if (count > *left)
         return false;
     *left -= count;
-    it->changed = room(q, count, sizeof(*it->changed));
+    it->changed = alloc_array(q, count, sizeof(*it->changed));
     for (const struct acl *a = range; it->changed_n < count; a++) {
         if (!acl_matches(&it->acl, a))
             continue;
         it->changed[it->changed_n] = *a;
-        texts_move(&it->changed[it->changed_n++], room(q, text_size(a), 1));
+        texts_move(&it->changed[it->changed_n++], alloc_array(q, text_size(a), 1));
         if (!gone[a - all])
             recs_add(rs, REC_REMOVE_ACL, 0, &(struct kp_remove_access_control_entry_record){.id = a->id});
         gone[a - all] = true;
@@ -251,7 +258,7 @@ static void remove_all(struct meta *m, struct meta_acls *q, struct recs *rs)
 {
     uint32_t n, left = 10 * META_ACLS_MAX; // filters may overlap, and each lists all that it matches
     (void)acl_set_all(m->acls->set, &n);
-    bool *gone = room(q, n, sizeof(*gone));
+    bool *gone = alloc_array(q, n, sizeof(*gone));
     for (uint32_t i = 0, matched = 0; i < q->n && !q->error; i++) {
         if (matched >= MATCHES_PER_TURN) {
             fiber_yield();

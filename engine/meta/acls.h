@@ -1,4 +1,4 @@
-// These requests to the controller change ACLs; meta.h says how they are sent. The ACLs in force are
+// The request to the controller that creates or deletes ACLs; meta.h says how such requests are sent. The ACLs in force are
 // meta_image.acls.
 #ifndef SLUICE_ENGINE_META_ACLS_H
 #define SLUICE_ENGINE_META_ACLS_H
@@ -6,23 +6,24 @@
 #include "engine/auth/acl.h"
 #include "engine/base/arena.h"
 
-enum { META_ACLS_MAX = 10000 }; // that one request may create or delete
+enum { META_ACLS_MAX = 10000 }; // the most ACLs that one request may create or delete
 
 struct meta_acl_item {
-    struct acl acl; // to create: concrete, and its id is ignored. To delete: a filter
-    // out: the ACLs that it created or deleted, in the request's `arena`. One that exists already is not created again
+    // To create: a concrete ACL, whose id is ignored. To delete: a filter.
+    struct acl acl;
+    // Out: the ACLs that this item created or deleted, in the request's `arena`. An ACL that exists already is not listed.
     struct acl *changed;
     uint32_t changed_n;
 };
-// META_CHANGE_ACLS: all or none.
+// The argument of META_CHANGE_ACLS. All items succeed, or none.
 struct meta_acls {
-    bool remove;
+    bool remove; // true: DeleteAcls; false: CreateAcls
     struct meta_acl_item *items;
     uint32_t n;
     struct arena arena; // the sender initializes and frees it
     // out
-    int16_t error;
-    const char *message; // static
+    int16_t error;       // a Kafka error code, for all items
+    const char *message; // a static string
 };
 
 #endif

@@ -1,4 +1,8 @@
-// The first records of a new metadata log finalize its feature levels, in one transaction.
+// Writes the first records of a new metadata log, as one metadata transaction. They finalize the feature levels: those that Kafka's
+// format tool left in the directory, or else the initial levels of features.c. A new cluster also gets eligible leader replicas, and
+// with them a cluster-wide min.insync.replicas.
+//
+// An error of the append is returned to the caller, as -errno.
 #include "engine/meta/meta_private.h"
 
 #include "proto/gen/begin_transaction_record.h"
@@ -15,7 +19,7 @@ static void add_feature(struct recs *rs, const struct meta_supported *s)
         recs_add(rs, REC_FEATURE_LEVEL, 0, &r);
 }
 
-// metadata.version is the first, as in Kafka: it says how all that follows is to be read.
+// metadata.version comes first, as in Kafka: it says how all following records are to be read.
 void meta_add_own_features(struct recs *rs)
 {
     for (int others = 0; others < 2; others++)
@@ -24,7 +28,8 @@ void meta_add_own_features(struct recs *rs)
                 add_feature(rs, &meta_supported[i]);
 }
 
-// The level at which the records finalize a feature; 0: not at all.
+// Returns the level at which the records finalize a feature, or 0. Each value has three bytes before its message: frame version, record
+// type and record version.
 static int16_t level_in(const struct recs *rs, const char *name)
 {
     struct arena a;
@@ -54,7 +59,6 @@ static void add_min_isr(struct meta *m, struct recs *rs)
     recs_add(rs, REC_CONFIG, 0, &c);
 }
 
-// A directory that a format tool prepared says what to finalize. Otherwise the initial levels are finalized.
 int meta_append_bootstrap(struct meta *m)
 {
     struct kp_begin_transaction_record begin = {.name = KP_STR_LIT("Bootstrap records")};

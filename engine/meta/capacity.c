@@ -1,4 +1,11 @@
-// See capacity.h. The floods of tests/clients/floods compare these costs with the memory that a broker takes.
+// Estimates how much memory the cluster metadata takes on each node, so that the controller can refuse what a node could not hold.
+// capacity.h has the contract, and says where a node's limit comes from.
+//
+// The estimate adds up fixed costs and the lengths of names in one pass over the metadata image. Every node bears the costs of topics,
+// partitions, configs, ACLs and users; a broker also those of its own replicas. capacity_admit makes that count once for a set of
+// records, and adds each growth that it admits. If a node would exceed its limit, it returns POLICY_VIOLATION and logs a warning.
+//
+// tests/clients/floods compares these costs with the memory that a broker really takes.
 #include "engine/meta/capacity.h"
 
 #include "engine/auth/acl.h"
@@ -17,18 +24,19 @@
 #define MAX_KEY "sluice.metadata.max.bytes"
 
 // ---- costs --------------------------------------------------------------------------------------------------------------
+// Bytes for each object, without its strings.
 enum {
     TOPIC = 768,
     PARTITION = 384,
-    ASSIGNMENT = 64,    // a replica's place in its partition's lists
+    ASSIGNMENT = 64,    // a replica's entry in its partition's lists, on every node
     REPLICA = 3456,     // on its broker: a log that has been written to, with its active segment
-    REPLICATION = 1024, // and what it knows of other replicas, and fetches from them
-    RESOURCE = 256,
+    REPLICATION = 1024, // added if it has other replicas: its state of them, and its fetches
+    RESOURCE = 256,     // a broker, group or metrics subscription that has configs
     CONFIG = 128,
     CONFIG_VALUE = 32, // counted at least, so that changing a number is never growth
     ACL = 512,
     QUOTA = 768,
-    LOGIN = 1024,
+    LOGIN = 1024, // a SCRAM user or a delegation token
     // A text is in the state, in two images, and twice in a snapshot that is being written.
     SNAPSHOT_COPIES = 2,
     COPIES = 3 + SNAPSHOT_COPIES,
@@ -77,7 +85,7 @@ uint64_t capacity_of_token(const struct delegation_token *t)
     return LOGIN + COPIES * text;
 }
 
-// A log has its topic's name, and again in its path.
+// A log stores its topic's name twice: by itself, and in its path.
 static uint64_t of_replica(size_t topic_name_len, bool has_peers)
 {
     return REPLICA + (has_peers ? REPLICATION : 0) + 2 * topic_name_len;
@@ -138,7 +146,7 @@ const char *capacity_feature(const struct config *cfg, char out[CAPACITY_FEATURE
     return out;
 }
 
-// Another kind of controller may have stored any text.
+// Parses a limit, and returns 0 for none. Kafka's controller does not validate the key, so the text may be anything.
 static uint64_t bytes_in(const char *text)
 {
     long long n = text ? strtoll(text, NULL, 10) : 0;
@@ -154,6 +162,7 @@ uint64_t capacity_stated(const struct meta_broker *node)
     return 0;
 }
 
+// The dynamic limit of this node, or else that of all brokers; 0: none is set.
 static uint64_t dynamic_max(const struct meta_image *img, int32_t node)
 {
     char id[16];
@@ -183,7 +192,7 @@ static void add_node(struct capacity *c, const struct meta_image *img, const str
     c->nodes[c->nodes_n++] = (struct capacity_node){.id = node->id, .max = set ? set : capacity_stated(node)};
 }
 
-// A node that is down counts: it is to start again.
+// A node that is down counts too, because it has to hold the metadata when it starts again.
 static void list_nodes(struct capacity *c, const struct meta_image *img)
 {
     const struct meta_broker self = {.id = img->node_id};
@@ -225,7 +234,8 @@ struct capacity *capacity_count(const struct meta_image *img, struct arena *a)
 }
 
 // ---- the controller's check ---------------------------------------------------------------------------------------------
-// A reassignment asks only its new brokers, so that it can relieve one that is full.
+// Sets `asked` of each node: the bytes that the growth adds there. A reassignment is charged only to its new brokers, so that it can
+// relieve a broker that is full.
 static void divide(struct capacity *c, const struct capacity_growth *g)
 {
     uint64_t lists = g->partitions ? (uint64_t)g->partitions * PARTITION + g->replicas_n * ASSIGNMENT : 0;
@@ -238,7 +248,8 @@ static void divide(struct capacity *c, const struct capacity_growth *g)
     }
 }
 
-// A dynamic value wins at once, also over the last report of a broker that is down.
+// The limit in force now, which a broker lowers while other state needs its memory. A dynamic value wins at once, also over the last
+// report of a broker that is down.
 static uint64_t lowered_max(const struct meta *m, const struct capacity_node *n)
 {
     const struct meta_image *img = &m->image->pub;

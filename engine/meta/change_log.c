@@ -1,18 +1,24 @@
-// This file logs what a decision has changed, with old and new values, by comparing the images before and
-// after it. Only the node that decided does: the active controller, or a standalone broker.
+// Writes the log lines about metadata changes: brokers that register or are fenced, topics that are created, grown or deleted, and new
+// leaders, ISRs and reassignments. It finds them by comparing the metadata image with the one that is about to be published, and shows
+// old and new values. Only the node that decided logs them: the active controller, or a standalone broker.
+//
+// After LINES_MAX lines about topics and partitions, one more line has the totals.
 #include "engine/meta/meta_private.h"
 
 #include <stdio.h>
 
-enum { LINES_MAX = 100 }; // of topics and partitions, per decision
+enum { LINES_MAX = 100 }; // lines about topics and partitions, for one new image
 
+// The totals of one comparison.
 struct tally {
-    uint32_t lines;
-    uint32_t created, deleted, grown;
+    uint32_t lines;                   // including those beyond LINES_MAX, which are not logged
+    uint32_t created, deleted, grown; // topics
+    // Changed partitions: all, and by kind of change.
     uint32_t partitions, leaders, offline, isrs, reassignments;
-    const char *module;
+    const char *module; // the name under which the lines are logged
 };
 
+// Counts a line, and returns whether it may still be logged.
 static bool has_line(struct tally *t)
 {
     return t->lines++ < LINES_MAX;
@@ -39,6 +45,7 @@ static void put_brokers(struct sbuf *out, struct brokers a)
     sbuf_putc(out, ']');
 }
 
+// Prints " name=[old]->[new]". An unchanged list is printed once, and only if `always` is set.
 static void put_change(struct sbuf *out, const char *name, struct brokers was, struct brokers is, bool always)
 {
     if (!always && !differ(was, is))

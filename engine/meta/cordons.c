@@ -1,4 +1,6 @@
-// See cordons.h.
+// A *cordoned* log directory takes no new partitions (cordoned.log.dirs). These functions compare a broker's configuration with its
+// metadata image: which cordons its heartbeats have to report, whether the controller has recorded them, and whether metadata.version
+// is too low for that. Only online directories of log.dirs count. See cordons.h.
 #include "engine/meta/cordons.h"
 
 #include "engine/meta/features.h"
@@ -36,7 +38,7 @@ bool cordons_are_registered(const struct meta_image *img)
     return bits == cordons_reported(img);
 }
 
-// The flag of a broker that leaves cordons it too, and is in the metadata at every level.
+// A broker that is flagged as leaving gets no new partitions either, and that flag works at every metadata.version.
 bool cordons_need_level(const struct meta_image *img, const struct config *cfg)
 {
     bool any = false;

@@ -1,5 +1,11 @@
-// See dir_moves.h. A standalone broker appends the record that decides a move (S15). A node of a cluster notes the new directory, and
-// asks its controller for it as for that of any replica (KIP-858).
+// The metadata's part in moving a partition between this broker's log directories (engine/shard/background/move.h). A move takes effect
+// by one durable step, the metadata's assignment of the partition to the new directory (S15).
+//
+// The shard's fiber sends that assignment to the controller's reactor, and waits for the reply. There a standalone broker appends the
+// record. A cluster node notes the new directory, and asks the active controller for it with AssignReplicasToDirs (KIP-858).
+//
+// The shard may withdraw an assignment while it is queued, so an atomic state decides which side comes first. One that was withdrawn,
+// or that arrives during a shutdown, gets -EAGAIN.
 #include "engine/meta/dir_moves.h"
 
 #include "engine/meta/meta_private.h"
@@ -8,6 +14,7 @@
 #include <stdatomic.h>
 
 // ---- on the shard's reactor ---------------------------------------------------------------------------------------------------
+// The throttle in bytes per second. It is 0, which pauses moves, until the broker is registered.
 static uint64_t rate(struct reactor *r)
 {
     const struct meta_image *img = meta_image_get(r);

@@ -1,4 +1,8 @@
-// See features.h.
+// The table of supported feature levels, and the checks that refuse metadata from a Kafka release that is too old or too new.
+// features.h has the contracts.
+//
+// features_check_dir only reads: it looks at the newest snapshot and the log after it, or at the bootstrap file if those finalize no
+// feature. An unsupported level gives -EPROTONOSUPPORT, with a message that says how to upgrade or downgrade.
 #include "engine/meta/features.h"
 
 #include "engine/base/path_sizes.h"
@@ -18,6 +22,7 @@
 enum { RECORD_HEAD = 3 }; // frame version, type and version: one byte each for the types that are read here
 enum { NAME_SHOWN = 64 };
 
+// Name, min, max, known, initial.
 const struct meta_supported meta_supported[] = {
     {"eligible.leader.replicas.version", 0, 0, 1, 0},
     {"group.version", 0, 1, 1, 1},
@@ -75,10 +80,11 @@ int features_check_record(const uint8_t *p, size_t n, char *err, size_t cap)
     return rc;
 }
 
+// What features_check_dir has seen in the records.
 struct findings {
-    bool has_level;
-    bool has_old_broker; // a registration in the version from before 3.3-IV3
-    char why[META_MESSAGE_MAX];
+    bool has_level;             // a FeatureLevelRecord
+    bool has_old_broker;        // a registration in the version from before 3.3-IV3
+    char why[META_MESSAGE_MAX]; // the error message; empty: none
 };
 
 static int on_record(void *arg, const uint8_t *p, size_t n)

@@ -1,4 +1,8 @@
-// See future_dirs.h.
+// Remembers the log directory that AlterReplicaLogDirs requested for a replica that this broker does not have yet (future_dirs.h).
+//
+// The requests are in a hash table by partition number and topic name, on the controller's reactor. An entry is removed when its
+// replica is placed, or replaced by a newer request. A full table drops its oldest entry, with a warning, and a restart drops all. Such
+// a replica is placed like any other.
 #include "engine/meta/future_dirs.h"
 
 #include "engine/base/must.h"
@@ -11,11 +15,11 @@ enum { KEY_MAX = sizeof(int32_t) + SL_NAME_MAX };
 
 struct future_dir {
     UT_hash_handle hh; // by key, oldest first
-    uint32_t dir;
-    char key[]; // partition, topic
+    uint32_t dir;      // an index into meta_image.dirs
+    char key[];        // the partition number, then the topic name
 };
 
-// Returns its length, or 0 if no partition can have that name.
+// Builds the key, and returns its length, or 0 if no partition can have that name.
 static size_t make_key(struct kp_str topic, int32_t partition, char key[KEY_MAX])
 {
     if (topic.n <= 0 || topic.n > SL_NAME_MAX || partition < 0)

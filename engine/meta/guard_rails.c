@@ -1,4 +1,12 @@
-// See guard_rails.h.
+// *Guard rails* are an operator's limits on topics: which may not be deleted, the most partitions, and the least replication factor.
+// guard_rails.h has the contracts. This file has three parts:
+//
+// 1. The checks that the active controller applies to a request. A violation is logged, and returns POLICY_VIOLATION.
+// 2. The search for *gaps*: a guard rail that is set on this node, but that a controller may not enforce.
+// 3. The comparison of all controllers' values, since only those of the active one apply. Each controller publishes the values of its
+//    configuration file in the name of a feature that it registers, and dynamic configs override them.
+//
+// Parts 2 and 3 only produce texts for the operator.
 #include "engine/meta/guard_rails.h"
 
 #include "engine/base/log.h"
@@ -54,7 +62,8 @@ int16_t guard_rails_check_replication(const struct config *cfg, int64_t factor, 
 }
 
 // ---- gaps ---------------------------------------------------------------------------------------------------------------
-// `shared`: it is a dynamic config of all brokers.
+// Whether `key` may go unenforced; `msg` then says why. `shared`: the value is a dynamic config of all brokers. A controller that
+// states a capacity in its registration (capacity.h) also enforces guard rails.
 static bool has_gap(const struct meta_image *img, const char *key, bool shared, char *msg, size_t cap)
 {
     bool has_self = img->controller_id == img->node_id;
@@ -107,13 +116,15 @@ bool guard_rails_have_gap(const struct meta_image *img, char *msg, size_t cap)
 }
 
 // ---- the controllers' values --------------------------------------------------------------------------------------------
+// Indexes of rails.values. STATED_USELESS is the flag that an entry of the protected topics can match no name.
 enum { RAIL_PROTECTED, RAIL_PARTITIONS, RAIL_REPLICATION, RAILS, STATED_USELESS = RAILS, STATED };
 static const char *const KEYS[RAILS] = {PROTECTED_TOPICS_KEY, PARTITIONS_KEY, REPLICATION_KEY};
 
+// The guard rails of one controller.
 struct rails {
     int32_t node;
-    int64_t values[STATED]; // as in the feature; negative: not known
-    const char *protected;  // NULL: only its digest is known
+    int64_t values[STATED]; // as in META_FEATURE_GUARD_RAILS; negative: not known
+    const char *protected;  // the list of protected topics; NULL: only its digest is known
 };
 
 static void take_value(struct rails *r, size_t rail, const char *text)
@@ -156,7 +167,7 @@ static void take_feature(struct rails *r, const char *name)
         r->values[i] = strtoll(p + 1, &end, 10);
 }
 
-// What the controller would enforce.
+// Returns what controller `b` would enforce: its file's values, overridden by the cluster-wide dynamic ones, and then by its own.
 static struct rails rails_of(const struct meta_image *img, const struct meta_broker *b)
 {
     struct rails r = {.node = b->id, .values = {-1, -1, -1, -1}};

@@ -1,5 +1,9 @@
-// The state of SCRAM users and delegation tokens is the last record of each, as a snapshot needs it. Images
-// get them decoded and sorted, with the other settings.
+// Keeps SCRAM users and delegation tokens in the controller's metadata state. users.c and tokens.c decide the changes; logins_private.h
+// has the contracts.
+//
+// The state is a hash table with the last record of each, still encoded, which is what a snapshot needs. Applying a record replaces or
+// removes one entry. For a metadata image the entries are *frozen*: decoded into sorted, immutable arrays. A user whose record could
+// never authenticate is left out of the image, but stays in snapshots. Lack of memory gives -ENOMEM or NULL.
 #include "engine/meta/logins_private.h"
 
 #include "proto/gen/delegation_token_record.h"
@@ -9,20 +13,21 @@
 
 #include <stdlib.h>
 
-enum { HEAD = 3 }; // of a record's value, before its message: recs.c
+enum { HEAD = 3 }; // bytes of a record's value before its message (recs.c)
 
 struct login_record {
     UT_hash_handle hh;
-    // Of a token its HMAC, by which requests name it. Of a user a hash of mechanism and name.
+    // For a token its HMAC, by which requests name it. For a user a hash of mechanism and name.
     uint8_t key[TOKEN_HMAC];
     enum meta_record type;
-    uint32_t n;
-    uint8_t value[];
+    uint32_t n;      // bytes of `value`
+    uint8_t value[]; // the encoded record
 };
 
 static void user_key(struct kp_str name, int8_t mechanism, uint8_t key[TOKEN_HMAC])
 {
-    const uint8_t kind[] = {0, 'u', (uint8_t)mechanism}; // no secret of tokens begins with a NUL
+    // No token secret begins with a NUL, so keys cannot collide.
+    const uint8_t kind[] = {0, 'u', (uint8_t)mechanism};
     scram_hmac(SASL_SCRAM_512, kind, sizeof(kind), name.p, (size_t)name.n, key);
 }
 
@@ -100,13 +105,13 @@ static bool has_nul(struct kp_str s)
     return s.n > 0 && memchr(s.p, 0, (size_t)s.n);
 }
 
-// Cut at a NUL it would be another's name, so it is nobody's.
+// Copies a name as a C string. A name with a NUL inside would turn into somebody else's, so it becomes empty.
 static const char *name_of(struct arena *a, struct kp_str s)
 {
     return s.n <= 0 || has_nul(s) ? "" : arena_strndup(a, s.p, (size_t)s.n);
 }
 
-// One that nobody could log in with is left out.
+// Adds the user to `c`, unless nobody could authenticate with the record. Returns false if decoding or an allocation fails.
 static bool freeze_user(struct credentials *c, const struct login_record *k, struct arena *a)
 {
     struct kp_user_scram_credential_record r;

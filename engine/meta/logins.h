@@ -1,5 +1,5 @@
-// These requests to the controller change SCRAM users (KIP-554) and delegation tokens (KIP-48, KIP-373);
-// meta.h says how they are sent. What they change stands in meta_image.credentials.
+// The requests to the controller that change SCRAM users (KIP-554) and delegation tokens (KIP-48, KIP-373); meta.h says how such
+// requests are sent. The credentials in force are meta_image.credentials.
 #ifndef SLUICE_ENGINE_META_LOGINS_H
 #define SLUICE_ENGINE_META_LOGINS_H
 
@@ -14,12 +14,12 @@ enum {
 };
 
 struct meta_user_change {
-    struct kp_str name; // with a NUL behind it
-    int8_t mechanism;   // anything that a client sent
+    struct kp_str name; // must be NUL-terminated too
+    int8_t mechanism;   // as the client sent it; the controller validates it
     bool remove;
-    bool twice; // the request names the user again
+    bool twice; // the request names this user more than once, which is an error
     int32_t iterations;
-    struct kp_bytes salt, salted;
+    struct kp_bytes salt, salted; // `salted` is the salted password
     // out
     int16_t error;
     const char *message; // static; NULL without an error
@@ -32,15 +32,17 @@ struct meta_alter_users {
 enum meta_token_op { META_TOKEN_CREATE, META_TOKEN_RENEW, META_TOKEN_EXPIRE };
 struct meta_alter_token {
     enum meta_token_op op;
-    const char *by;       // who asks: User:name
-    int64_t period_ms;    // the request's: longest life, time to renew for, or time left (negative: none)
+    const char *by; // the requesting principal, as User:name
+    // From the request. Create: the maximum lifetime. Renew: the time to renew for. Both use the configured value unless this is
+    // positive. Expire: the time left; if negative, the token is removed at once.
+    int64_t period_ms;
     struct kp_bytes hmac; // of the token to renew or expire
-    // In: owner and renewers of the one to create. Out: its times; of the others expires_ms.
+    // Create: owner and renewers go in, and the token's times come out. Renew and expire: expires_ms comes out.
     struct delegation_token token;
     // out
     int16_t error;
-    char id[SL_UUID_TEXT_LEN + 1];
-    uint8_t new_hmac[TOKEN_HMAC]; // of a new one
+    char id[SL_UUID_TEXT_LEN + 1]; // the token's id
+    uint8_t new_hmac[TOKEN_HMAC];  // of a created token
 };
 
 #endif

@@ -1,4 +1,5 @@
-// This file names and looks up the flags of nodes. See node_flags.h.
+// Builds, recognizes and looks up the keys of node flags. A flag marks a node as leaving, removed or demoted. It is stored as the
+// cluster-wide dynamic config sluice.node.ID.FLAG, and counts as set if that key exists, whatever its value. See node_flags.h.
 #include "engine/meta/node_flags.h"
 
 #include "engine/meta/meta.h"

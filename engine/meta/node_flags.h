@@ -11,9 +11,9 @@
 struct meta_image;
 
 enum node_flag {
-    NODE_FLAG_LEAVING, // all its log directories are cordoned
-    NODE_FLAG_REMOVED, // it neither registers anew nor becomes a voter
-    NODE_FLAG_DEMOTED, // it is elected only if no other replica can lead
+    NODE_FLAG_LEAVING, // the broker gets no new partitions, as if all its log directories were cordoned
+    NODE_FLAG_REMOVED, // the node neither registers anew nor becomes a voter
+    NODE_FLAG_DEMOTED, // the broker is elected only if no other replica can lead
 };
 enum { NODE_FLAG_KEY_MAX = 40 };
 

@@ -1,11 +1,12 @@
-// A service that acts on what a publication has removed compares the new image with the one before it.
+// Access to the previous metadata image, the immutable copy of the cluster metadata that a reactor reads. A service that has to act on
+// removals, such as deleted topics, finds them by comparing the new image with the one before it.
 #ifndef SLUICE_ENGINE_META_PREVIOUS_IMAGE_H
 #define SLUICE_ENGINE_META_PREVIOUS_IMAGE_H
 
 #include "engine/meta/meta.h"
 
-// The image that this reactor's current one has replaced, valid for this turn. It is given out once, and surely only in the turn of
-// the switch. Otherwise NULL.
+// Returns the image that this reactor's current one has replaced, valid for this turn of the event loop. Only the first caller gets it,
+// and that is guaranteed only in the turn in which the image changed. Otherwise the result is NULL.
 const struct meta_image *meta_image_take_previous(struct reactor *r);
 
 #endif

@@ -1,12 +1,16 @@
-// This file keeps the registrations of brokers and controllers, in the state and in images. Each lies in one
-// piece of memory with all that it points to, and a change replaces it whole.
+// Keeps the registrations of brokers and controllers: in the controller's state, as two arrays sorted by node id, and as copies in each
+// immutable metadata image. A registration is packed into one allocation with all its strings and lists, and a change replaces it
+// whole. Lack of memory gives -ENOMEM or NULL, and leaves the state unchanged.
+//
+// The last part reads a broker's *progress*: a counter that it registers in a feature's name, to detect a disk that was rolled back
+// (node/progress.c). A registration that changes nothing else needs no new image.
 #include "engine/meta/meta_private.h"
 
 #include "engine/meta/replica_needs.h"
 
 #include <stdlib.h>
 
-// Without memory it only counts.
+// A cursor in the allocation that is being filled. If `memory` is NULL, packing only counts the bytes.
 struct packing {
     char *memory;
     size_t used;
@@ -24,6 +28,7 @@ static const char *put_text(struct packing *k, const char *s)
     return s ? put(k, s, strlen(s) + 1) : NULL;
 }
 
+// Returns a copy of `from` whose strings and lists are in the packing's memory.
 static struct meta_broker pack(struct packing *k, const struct meta_broker *from)
 {
     struct meta_broker b = *from;

@@ -1,4 +1,8 @@
-// See registry_topic.h.
+// Validates the topic setting sluice.registry, which reserves a topic for the schema registry (registry_topic.h). Such a topic must be
+// compacted, have one partition, and not be a mirror.
+//
+// Only the special value "release" removes the setting. A request that does not name the key keeps it, and one that deletes the key is
+// refused, with a message for the client.
 #include "engine/meta/registry_topic.h"
 
 #include <stdio.h>

@@ -10,11 +10,11 @@
 #define REGISTRY_TOPIC_PROTECTED                                                                             \
     "The topic holds the schema registry's data. `sluice registry release` ends this protection."
 
-// Whether a topic with these settings and so many partitions may exist. False comes with a message.
+// Whether a topic with these settings and this number of partitions may exist. If not, `msg` says why.
 bool registry_topic_is_valid(const struct topic_config *c, uint32_t partitions, char *msg, size_t cap);
 
-// For a change of a topic's settings. `was`: its value; `*value`: what the request would leave; either is NULL if there is none.
-// `named`: the request names the key. Sets `*value` to what is to be stored. False, with a message: the change is refused.
+// Checks a change of a topic's settings. `was` is the key's present value, and `*value` what the request would leave; NULL means not
+// set. `named`: the request names the key. Sets `*value` to what is to be stored, or returns false, with a message, to refuse.
 bool registry_topic_may_alter(const char *was, const char **value, bool named, char *msg, size_t cap);
 
 #endif

@@ -1,4 +1,7 @@
-// See replica_needs.h.
+// Checks whether a broker may hold a replica of a topic. A tiered topic needs a broker with a remote store, and a mirror or schema
+// registry topic one with conditional appends (AppendAt). The topic's settings give these needs as bits, which are compared with the
+// features in the broker's registration. replica_needs_met names the first broker that lacks one, for the client's error message. See
+// replica_needs.h.
 #include "engine/meta/replica_needs.h"
 
 #include "engine/base/canary.h"

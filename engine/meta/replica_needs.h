@@ -1,5 +1,5 @@
-// What a topic requires of the brokers that hold its replicas, in a cluster. A broker shows each ability by a feature of its
-// registration. Any thread.
+// What a topic requires of the brokers that hold its replicas, in a cluster where some may run Kafka or an older release. A broker
+// shows each ability by a feature in its registration; this header also names the features for other abilities. Any thread.
 #ifndef SLUICE_ENGINE_META_REPLICA_NEEDS_H
 #define SLUICE_ENGINE_META_REPLICA_NEEDS_H
 
@@ -8,29 +8,29 @@
 // These are registered at levels 0 to 1. They are never finalized, so every controller, Kafka's too, accepts and records them.
 #define META_FEATURE_TIER   "sluice.tier"
 #define META_FEATURE_MIRROR "sluice.mirror"
-// A broker that hands a leadership over when the controller asks for that.
+// The broker can *hand over* a leadership: when the controller asks, it lets its followers catch up, and then gives the leadership up.
 #define META_FEATURE_HAND_OVER "sluice.handover"
 // From these versions of it on, the broker:
 enum {
-    META_HAND_OVER_REPORTS = 2,  // also reports those that have to wait; 0.7.0 has it
+    META_HAND_OVER_REPORTS = 2,  // also reports hand-overs that have to wait; 0.7.0 has this
     META_HAND_OVER_FURTHEST = 3, // names the follower that is furthest behind, not just any
-    META_HAND_OVER_DECLINES = 4, // ignores a META_HAND_OVER_RETURN of a fragile topic
+    META_HAND_OVER_DECLINES = 4, // ignores META_HAND_OVER_RETURN where producers could lose records
 };
-// In meta_partition.hand_over: the preferred leader is back, and nobody has asked for an election.
+// A value of meta_partition.hand_over: the preferred leader is back after a restart, and nobody has asked for an election.
 enum { META_HAND_OVER_RETURN = 4 };
-// A node that finds dead links (node/reach.c).
+// The node detects dead network links (node/reach.c).
 #define META_FEATURE_LINKS "sluice.links"
-// A number follows: the broker's progress (node/progress.c), for which a feature's levels are too small. A controller that knows of it
-// registers with 1.
+// The broker's *progress* is appended to this name: a counter that detects a rolled-back disk (node/progress.c), and is too large for a
+// feature level. A controller that knows the feature registers it with the number 1.
 #define META_FEATURE_PROGRESS "sluice.progress."
 
 bool meta_broker_has_feature(const struct meta_broker *b, const char *name);        // `b` may be NULL
-int16_t meta_broker_feature_version(const struct meta_broker *b, const char *name); // its highest; 0: none
-// The number in a feature's name of `n` bytes, or -1.
+int16_t meta_broker_feature_version(const struct meta_broker *b, const char *name); // highest level; 0: none
+// Returns the progress in a feature's name of `n` bytes, or -1 if that is another feature.
 int64_t meta_progress_parse(const char *name, size_t n);
 int64_t meta_broker_progress(const struct meta_broker *b); // 0: it has none
 
-// Bits.
+// The needs of a topic, as bits.
 enum {
     // A broker that cannot read the remote store would not follow a leader whose older records are only there, and as a leader would
     // report its local start as the log start (T14).
@@ -48,7 +48,7 @@ static inline bool meta_broker_tiers(const struct meta_broker *b)
     return !meta_broker_lacks(b, NEEDS_TIER);
 }
 
-// Whether these brokers may get replicas. False comes with a message. A standalone broker may always.
+// Whether all these brokers meet the needs. If not, `msg` says why. Always true on a standalone broker.
 bool replica_needs_met(const struct meta_image *img, unsigned needs, const int32_t *ids, uint32_t n,
                        char *msg, size_t cap);
 

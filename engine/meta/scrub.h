@@ -1,4 +1,5 @@
-// The scrubber's access to the metadata log, on the controller's reactor. Damage is repaired from memory (docs/DISKS.md).
+// The *scrubber* periodically reads stored files to find corruption (docs/DISKS.md). These functions let it check the metadata log too.
+// A corrupt file is repaired from the metadata in memory. Both run on the controller's reactor.
 #ifndef SLUICE_ENGINE_META_SCRUB_H
 #define SLUICE_ENGINE_META_SCRUB_H
 
@@ -8,7 +9,7 @@ struct meta;
 
 // Fiber. One pass over those files of __cluster_metadata-0 that no shard checks.
 void meta_scrub(struct meta *m, const struct raft_pace *pace);
-// Every few seconds. Begins a repair that is due, also of what a shard has found.
+// Call this every few seconds. It begins a repair that is due, also for corruption that a shard has found.
 void meta_scrub_tick(struct meta *m);
 
 #endif

@@ -1,25 +1,30 @@
-// See successors.h.
+// A broker with a slow disk may learn from the controller's response that it has lost a leadership, long before its own metadata log
+// has the record. This file lets it redirect clients to the *successor* meanwhile; successors.h has the contract.
+//
+// successors_note adds the partition's new leader, epochs and ISR to a list. successors_amend makes a shallow copy of a metadata image,
+// in which only the affected topics are duplicated and patched. An entry is dropped once the real image has reached its partition
+// epoch, or the topic is deleted. A response that names no plausible successor is ignored.
 #include "engine/meta/successors.h"
 
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "engine/meta/meta_private.h"
 
-enum { VERSION_SHIFT = 40 }; // the versions of originals stay below
+enum { VERSION_SHIFT = 40 }; // copies count in the bits above this; the versions of real images stay below
 
 struct successor {
     struct sl_uuid topic_id;
     int32_t partition;
-    struct meta_partition next; // it owns the ISR
+    struct meta_partition next; // the committed new state; owns its `isr` array
 };
 
 struct successors {
     struct successor *v;
     uint32_t n, cap;
-    uint64_t copies;
+    uint64_t copies; // amended images so far, which gives each a unique version
 };
 
-// A controller that names none leaves these fields zero.
+// Whether `next` is a plausible later state with another leader. A controller that names no successor leaves these fields zero.
 static bool names_successor(const struct meta_partition *was, const struct meta_partition *next)
 {
     for (uint32_t i = 0; i < next->isr_n; i++)
@@ -42,6 +47,7 @@ void successors_note(struct successors **s, const struct meta_topic *t, int32_t 
         memcpy(must_calloc(next->isr_n, sizeof(int32_t)), next->isr, next->isr_n * sizeof(int32_t));
 }
 
+// Whether the image still lacks this change.
 static bool is_news(const struct successor *x, const struct meta_image *img)
 {
     const struct meta_topic *t = meta_find_topic_id(img, &x->topic_id);
@@ -59,7 +65,7 @@ static struct topic_table copy_table(struct image *copy, struct topic_table t)
     return t;
 }
 
-// The topic's partitions in the copy, which shares them with the original until the first call.
+// Returns the topic's partitions in the copy, to be modified. The copy shares them with the original until the first call.
 static struct meta_partition *own_partitions(struct image *copy, const struct meta_topic **topics,
                                              const struct meta_topic *original)
 {
@@ -87,8 +93,8 @@ static void forget_known(struct successors *s, const struct meta_image *img)
     s->n = kept;
 }
 
-// The original may be from a time in between, when this broker was eligible. In the successor's partition epoch it is not, and may
-// lack committed records: that must not look like a disk that was rolled back.
+// Removes this broker from the eligible leader replicas (ELR). The original image may be from a time in between, when it was eligible.
+// In the successor's partition epoch it is not, and may lack committed records: that must not look like a disk that was rolled back.
 static void leave_elr(struct image *copy, struct meta_partition *p)
 {
     if (!meta_ids_have(p->elr, p->elr_n, copy->pub.node_id))

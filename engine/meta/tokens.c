@@ -1,7 +1,9 @@
-// This file creates, renews and expires delegation tokens, with Kafka's errors in Kafka's order.
+// The controller creates, renews and expires delegation tokens here. Each request becomes metadata records, which are committed before
+// the reply. The checks return Kafka's errors, in Kafka's order. Beyond those, a new token gets POLICY_VIOLATION if its names are too
+// long, its requester has too many, or a node could not hold it (capacity.h).
 //
-// A token that has expired lets nobody in, so nothing hurries: it is removed together with the next new one, once
-// delegation.token.expiry.check.interval.ms has passed.
+// An expired token authenticates nobody, so no timer removes it. It is removed when the next token is created, once
+// delegation.token.expiry.check.interval.ms has passed since its expiry.
 #include "engine/meta/logins_private.h"
 
 #include "engine/io/expiry_clock.h"
@@ -9,15 +11,16 @@
 #include "proto/gen/delegation_token_record.h"
 #include "proto/gen/remove_delegation_token_record.h"
 
-// Whoever has logged in may make tokens, and every node keeps them in memory.
-enum { MV_TOKENS = 14, SWEEP_MAX = 1000, TOKENS_OF_ONE_MAX = 10000, NAMES_MAX = 4096 }; // 3.6-IV2
+// MV_TOKENS is metadata.version 3.6-IV2. The limits exist because any authenticated user may create tokens, and every node keeps them
+// in memory: expired tokens that one request removes, tokens per requester, and bytes of one token's principal names.
+enum { MV_TOKENS = 14, SWEEP_MAX = 1000, TOKENS_OF_ONE_MAX = 10000, NAMES_MAX = 4096 };
 
 static int64_t after(int64_t now, int64_t ms)
 {
     return ms > INT64_MAX - now ? INT64_MAX : now + ms;
 }
 
-// What was asked for, if anything, within what the key allows.
+// Returns the requested period in ms, capped by the key's value; or that value if none was requested.
 static int64_t period(const struct meta *m, enum cfg_key key, int64_t asked)
 {
     return asked > 0 ? SL_MIN(asked, cfg_int(m->cfg, key)) : cfg_int(m->cfg, key);
@@ -45,24 +48,24 @@ static void add_removal(struct recs *rs, const struct delegation_token *t)
     recs_add(rs, REC_REMOVE_TOKEN, 0, &(struct kp_remove_delegation_token_record){kp_str_of(t->id)});
 }
 
-// Kafka would have removed it by now.
+// Whether the token expired so long ago that Kafka would have removed it by now.
 static bool is_overdue(const struct meta *m, const struct delegation_token *t)
 {
     return token_expired(t, expiry_now_ms(m->r) -
                                 cfg_int(m->cfg, CFG_DELEGATION_TOKEN_EXPIRY_CHECK_INTERVAL_MS));
 }
 
-// Returns how many that `requester` has asked for stay.
+// Adds the removal records of overdue tokens. Returns how many tokens of `requester` remain.
 static uint32_t sweep(const struct meta *m, struct recs *rs, const char *requester)
 {
     const struct credentials *c = m->image->pub.credentials;
-    uint32_t his = 0;
+    uint32_t remaining = 0;
     for (uint32_t i = 0; i < c->tokens_n; i++)
         if (rs->n < SWEEP_MAX && is_overdue(m, &c->tokens[i]))
             add_removal(rs, &c->tokens[i]);
         else
-            his += !strcmp(c->tokens[i].requester, requester);
-    return his;
+            remaining += !strcmp(c->tokens[i].requester, requester);
+    return remaining;
 }
 
 static int16_t create(struct meta *m, struct meta_alter_token *a, struct recs *rs, int64_t now)
@@ -90,6 +93,7 @@ static int16_t create(struct meta *m, struct meta_alter_token *a, struct recs *r
     return KERR_NONE;
 }
 
+// Renews or expires the token that the HMAC names.
 static int16_t change(struct meta *m, struct meta_alter_token *a, struct recs *rs, int64_t now)
 {
     const char *id = logins_token_of(m, a->hmac);

@@ -1,4 +1,18 @@
-// See tombstones.h. All of it runs on the controller's reactor. Only the fiber removes notes, so it may hold one across a request.
+// Removes deleted topics from the remote store of tiered storage. tombstones.h has the rules and the file's format.
+//
+// Each deleted topic has a *note*, kept in memory and in a local file. A *tombstone* is an empty object in the store that marks the
+// topic as deleted. A *hold* (engine/log/tier_holds.h) suspends deletions because the store has, or may have, *another history* of a
+// partition: objects with leader epochs that this broker never saw, as when it is a restored backup beside the original (T23).
+//
+// One fiber runs a round every remote.log.manager.task.interval.ms:
+//
+// 1. Now and then it lists the tombstones, and adds notes for those that others wrote.
+// 2. It checks the holds against the store, and ends those that no longer apply.
+// 3. For each note it writes the tombstone. After the delete delay it *sweeps*: it lists and deletes the topic's objects.
+// 4. Sweeps repeat with growing pauses, for late uploads. An empty one after seven days removes the tombstone and the note.
+//
+// An error of the store or of the file is logged, and a later round tries again. No round runs until the file has been read. Everything
+// runs on the controller's reactor. Only the fiber removes notes, so it may keep a pointer to one across a request.
 #include "engine/meta/tombstones.h"
 
 #include "engine/base/canary.h"
@@ -22,47 +36,49 @@
 
 enum { ROUNDS_MAX = 120 }; // task intervals between two sweeps at most: an hour by default
 enum { FILE_MAX = 1 << 30 };
+// How long a tombstone and its note are kept.
 static const int64_t KEEP_MS = INT64_C(7) * 24 * 3600 * 1000;
 
+// The state of a note. These letters are stored in the file.
 enum state {
-    PLAIN = 'p',   // it had no setting of tiering at its end, and gets a tombstone only if it has objects
-    DUE = 'd',     // its tombstone is to be written
-    WRITTEN = 'w', // that is done
-    FOUND = 'f',   // no record was seen here, only a tombstone
+    PLAIN = 'p',   // the topic had no remote.* setting, and gets a tombstone only if it has objects
+    DUE = 'd',     // the tombstone is to be written
+    WRITTEN = 'w', // the tombstone was written
+    FOUND = 'f',   // this broker saw no RemoveTopicRecord, only a tombstone in the store
 };
 
 struct note {
     UT_hash_handle hh;
-    struct sl_uuid id;
-    int64_t at_ms;
-    uint64_t due, pause; // ns. The next sweep; 0: not planned yet
+    struct sl_uuid id;   // the topic id
+    int64_t at_ms;       // when the note was made, in wall-clock ms
+    uint64_t due, pause; // in ns: when the next sweep is due (0: not planned yet), and the pause before it
     enum state state;
-    bool swept, listed;
-    // In this round it has a hold (T23) that keeps back its tombstone too, or only its sweep.
+    bool swept, listed; // a sweep has succeeded in this run; the last listing had its tombstone
+    // For this round: a hold keeps back both tombstone and sweep; or only the sweep, which needs another check first.
     bool held, unchecked;
     char topic[];
 };
 
 struct tombstones {
     struct meta *m;
-    struct note *notes;
-    bool loaded, changed; // the file was read; it differs from `notes`
-    bool unsaved;         // a RemoveTopicRecord is not in it
-    struct fiber_mutex saving;
-    struct sbuf text;
+    struct note *notes;        // hash table by topic id
+    bool loaded, changed;      // the file was read; it differs from `notes`
+    bool unsaved;              // the file lacks the note of a RemoveTopicRecord
+    struct fiber_mutex saving; // for writing this file and that of the holds
+    struct sbuf text;          // the file's content while it is written
     const struct tier_host *host;
-    struct tier_catalog catalog;
-    bool catalog_listed;      // in this round
-    struct bucket_port *port; // NULL: there is no fiber
+    struct tier_catalog catalog; // the store's descriptions of topics, which name their owning cluster
+    bool catalog_listed;         // `catalog` was read in this round
+    struct bucket_port *port;    // for requests to the store; NULL: the fiber was not started
     struct fiber *fiber;
     struct fiber_wait running;
     struct timer timer;
     bool asleep, woken;
-    uint64_t list_due;
-    uint64_t remind_at;    // ns. Of all holds that the store still shows
-    bool reminds;          // in this round
-    uint64_t closed_holds; // as counted in METRIC_TIER_HALTED
-    struct bucket_why why;
+    uint64_t list_due;     // when the tombstones are listed next, in ns of the reactor's clock
+    uint64_t remind_at;    // likewise, when the confirmed holds are logged again
+    bool reminds;          // they are logged in this round
+    uint64_t closed_holds; // confirmed holds without an open log, as counted in METRIC_TIER_HALTED
+    struct bucket_why why; // the text of the store's last error
 };
 
 // ---- names --------------------------------------------------------------------------------------------------------------
@@ -90,6 +106,7 @@ const char *tier_topic_parse(const char *key, char topic[TEXT_TOPIC_MAX + 1], st
 }
 
 // ---- notes --------------------------------------------------------------------------------------------------------------
+// Returns the topic's note, or creates one in this state.
 static struct note *note_get(struct tombstones *t, const char *topic, const struct sl_uuid *id,
                              enum state state)
 {
@@ -114,6 +131,7 @@ static void note_drop(struct tombstones *t, struct note *x)
     t->changed = true;
 }
 
+// Creates the state on first use. Returns NULL on a node without tiered storage.
 static struct tombstones *of(struct meta *m)
 {
     if (!m->tombstones && cfg_tiers(m->cfg)) {
@@ -133,7 +151,8 @@ static bool has_tier_settings(const struct topic_state *s)
     return false;
 }
 
-// T23: this broker may have no replica that could have seen the later epochs of another history.
+// Keeps a deleted topic's objects until a listing has shown no epoch above its last one (T23). This broker may have no replica that
+// could have noticed the later epochs of another history.
 static void hold_until_checked(struct tier_holds *holds, const struct topic_state *s)
 {
     struct tier_hold hold = {.topic_id = s->id, .partition = -1};
@@ -171,7 +190,7 @@ bool tombstones_saw_deletion(const struct meta *m, const struct sl_uuid *id)
 }
 
 // ---- the file -----------------------------------------------------------------------------------------------------------
-// A record that is replayed at a start has made a note already. The file knows better how far that has come.
+// A record that was replayed at startup has made a note already. The file's state and time replace that note's.
 static void read_line(struct tombstones *t, char *line)
 {
     char *rest;
@@ -235,6 +254,7 @@ void tombstones_save_holds(struct meta *m)
         save_holds(m->tombstones);
 }
 
+// Reads the file if that is still due, and writes it if the notes have changed. Also saves the holds. Returns false after an error.
 static bool save(struct tombstones *t)
 {
     char path[SL_PATH_BYTES];
@@ -244,7 +264,7 @@ static bool save(struct tombstones *t)
     fiber_lock(&t->saving);
     int rc = t->loaded ? 0 : load(t, path);
     if (!rc && t->notes && !t->changed && fio_stat(path, &st) == -ENOENT)
-        t->changed = true; // its name looks like garbage to a script that frees space
+        t->changed = true; // write it again: a script that frees space may have taken it for garbage
     if (!rc && t->changed && !SL_CANARY(TIER_NOTE_LATE))
         rc = store(t, path);
     fiber_unlock(&t->saving);
@@ -282,7 +302,8 @@ bool tier_may_act(const struct meta *m)
     return m->begun && !m->stopping && !m->broken && m->image->pub.broker_epoch >= 0;
 }
 
-// A deletion that was carried out in another store would be forgotten (T17).
+// The store must also be verified as the one that has this broker's data (T17). A deletion that was carried out in another store would
+// count as done, and be forgotten.
 static bool may_act(const struct tombstones *t)
 {
     return tier_may_act(t->m) && t->host->standing > TIER_STORE_CHANGED;
@@ -293,13 +314,15 @@ static bool may_delete(const struct tombstones *t)
     return may_act(t) && !tier_holds_forbid(t->host->holds);
 }
 
-static bool lives(const struct tombstones *t, const struct note *x)
+static bool topic_exists(const struct tombstones *t, const struct note *x)
 {
     // The state is empty for a moment while a snapshot is read, and the image is not.
     return (state_find_id(t->m, &x->id) || meta_find_topic_id(&t->m->image->pub, &x->id)) &&
            !SL_CANARY(TIER_MOVE_DELETES);
 }
 
+// The ns until a topic's first sweep: the delete delay, and one interval for each unfenced tiering broker with a lower id, so that the
+// brokers do not all delete the same objects at once.
 static uint64_t first_delay(const struct tombstones *t)
 {
     const struct meta_image *img = &t->m->image->pub;
@@ -323,7 +346,7 @@ static int on_tombstone(void *arg, const char *name, uint64_t bytes)
     return 0;
 }
 
-// Those of `sluice tier purge`, and of brokers that are gone.
+// Lists the store's tombstones. That finds those of `sluice tier purge`, and of brokers that are gone.
 static int find_tombstones(struct tombstones *t)
 {
     char area[TIER_PREFIX_MAX];
@@ -333,7 +356,7 @@ static int find_tombstones(struct tombstones *t)
     int rc = bucket_list(t->port, area, "", on_tombstone, t, &t->why);
     for (struct note *x = t->notes, *next; x && !rc; x = next) {
         next = x->hh.next;
-        if (!x->listed && (x->state == FOUND || (x->state == WRITTEN && lives(t, x))))
+        if (!x->listed && (x->state == FOUND || (x->state == WRITTEN && topic_exists(t, x))))
             note_drop(t, x); // somebody has removed the tombstone
     }
     if (!rc)
@@ -358,13 +381,14 @@ struct sweep {
     uint64_t objects, bytes;
 };
 
+// Deletes one listed object. The topic's tombstone is written first, if it has none yet.
 static int on_object(void *arg, const char *name, uint64_t bytes)
 {
     struct sweep *s = arg;
     char key[TIER_PREFIX_MAX + BUCKET_KEY_MAX];
     bool unmarked = s->x->state == PLAIN || s->x->state == DUE;
     int rc = unmarked && may_delete(s->t) ? put_tombstone(s->t, s->x) : 0;
-    if (rc || !may_delete(s->t) || lives(s->t, s->x))
+    if (rc || !may_delete(s->t) || topic_exists(s->t, s->x))
         return rc ? rc : -ECANCELED;
     snprintf(key, sizeof(key), "%s%s", s->prefix, name);
     s->objects++;
@@ -372,7 +396,8 @@ static int on_object(void *arg, const char *name, uint64_t bytes)
     return bucket_delete(s->t->port, key, &s->t->why);
 }
 
-// T16. A topic whose record was seen here is this cluster's in any case.
+// Whether the topic belongs to another cluster with the same cluster id, whose objects must stay (T16). A topic whose RemoveTopicRecord
+// was seen here is this cluster's in any case.
 static bool is_foreign(const struct tombstones *t, const struct note *x)
 {
     const struct catalog_entry *e = catalog_find(&t->catalog, &x->id);
@@ -381,7 +406,8 @@ static bool is_foreign(const struct tombstones *t, const struct note *x)
     return e ? !sl_uuid_eq(&e->owner, tier_keeper_owner(t->m)) : t->host->standing == TIER_STORE_FOREIGN;
 }
 
-// The descriptions go last: until then they say whose objects these are. 1: the topic is left to its own cluster.
+// Deletes the topic's objects, and then its descriptions, which until then say whose objects these are. Returns 0, -errno, or 1 if the
+// topic is left to the cluster that owns it.
 static int remove_topic(struct tombstones *t, struct sweep *s)
 {
     const char *cluster_id = t->m->id.cluster_id;
@@ -390,12 +416,12 @@ static int remove_topic(struct tombstones *t, struct sweep *s)
     if (rc || is_foreign(t, s->x))
         return rc ? rc : 1;
     rc = bucket_list(t->port, s->prefix, "", on_object, s, &t->why);
-    if (!rc && (!may_delete(t) || lives(t, s->x)))
+    if (!rc && (!may_delete(t) || topic_exists(t, s->x)))
         rc = -ECANCELED;
     return rc ? rc : catalog_delete(t->port, cluster_id, &t->catalog, &s->x->id, 0, &t->why);
 }
 
-// Frees `x` after its last one.
+// Sweeps one topic and plans the next sweep. After the last one it frees `x`.
 static int sweep(struct tombstones *t, struct note *x)
 {
     struct sweep s = {.t = t, .x = x};
@@ -429,10 +455,11 @@ static bool is_due(const struct tombstones *t, struct note *x)
     return reactor_now(t->m->r) >= x->due;
 }
 
-static int look_at(struct tombstones *t, struct note *x)
+// Does what is due for one note. Nothing is deleted while the metadata has the topic. May free `x`.
+static int advance_note(struct tombstones *t, struct note *x)
 {
     char key[BUCKET_KEY_MAX];
-    if (lives(t, x)) {
+    if (topic_exists(t, x)) {
         tombstone_key(key, t->m->id.cluster_id, x->topic, &x->id);
         if (x->listed && !SL_CANARY(TIER_TOMBSTONE_BY_ABSENCE))
             SL_LOG_EVERY(600000, SL_WARN, "tier",
@@ -445,7 +472,7 @@ static int look_at(struct tombstones *t, struct note *x)
     bool due = is_due(t, x);
     if (x->held || !may_delete(t))
         return 0;
-    // Without a claim the tombstone waits until the sweep finds an object of the topic.
+    // Unless this cluster has claimed the store, the tombstone waits until the sweep finds an object of the topic.
     bool owned = t->host->standing == TIER_STORE_OWNED || SL_CANARY(TIER_TOMBSTONE_BY_ABSENCE);
     int rc = x->state == DUE && owned ? put_tombstone(t, x) : 0;
     return rc || !due || x->unchecked ? rc : sweep(t, x);
@@ -480,6 +507,7 @@ static void show_if_above(const struct search *s, int32_t partition, int32_t epo
         hold->shown = true;
 }
 
+// Compares the leader epoch in one listed name with the holds.
 static int on_held_name(void *arg, const char *path, uint64_t bytes)
 {
     const struct search *s = arg;
@@ -494,19 +522,19 @@ static int on_held_name(void *arg, const char *path, uint64_t bytes)
     return s->n == 1 && s->holds->shown;
 }
 
-// Sets `shown` of each hold: whether the store has names of another history. After an error they mean nothing.
+// Sets `shown` of each hold: whether the store has names of another history. After an error those flags mean nothing.
 static int find_other_history(struct tombstones *t, struct search s)
 {
     char prefix[TIER_PREFIX_MAX];
     const struct tier_hold *first = s.holds;
     tier_prefix_print(prefix, t->m->id.cluster_id, first->topic, &first->topic_id,
                       s.n == 1 ? first->partition : -1);
-    s.holds->shown = false; // those that were shown come alone
+    s.holds->shown = false; // a hold that was shown before is always searched for alone
     int rc = may_act(t) ? bucket_list(t->port, prefix, "", on_held_name, &s, &t->why) : -ECANCELED;
     return rc || may_act(t) ? rc : -ECANCELED;
 }
 
-// For every hold: the remedy needs each one's prefix and epoch.
+// Every hold gets its own log line, because the remedy needs each one's prefix and epoch.
 static void report_hold(struct tombstones *t, const struct tier_hold *hold)
 {
     char prefix[TIER_PREFIX_MAX];
@@ -520,7 +548,7 @@ static void report_hold(struct tombstones *t, const struct tier_hold *hold)
         t->remind_at = reactor_now(t->m->r) + ROUNDS_MAX * interval(t);
 }
 
-// Its later leaders write higher epochs, and judge the store themselves.
+// Whether this broker no longer has a replica of the partition. Its later leaders write higher epochs, and check the store themselves.
 static bool has_moved_away(const struct tombstones *t, const struct tier_hold *hold)
 {
     const struct meta_image *img = &t->m->image->pub;
@@ -529,6 +557,7 @@ static bool has_moved_away(const struct tombstones *t, const struct tier_hold *h
            meta_role_of(&topic->partitions[hold->partition], img->node_id) == META_ABSENT;
 }
 
+// For a hold that the store has confirmed before: ends it if the other history is gone, or the partition has moved away.
 static int check_shown(struct tombstones *t, struct tier_hold *hold)
 {
     bool moved = may_act(t) && has_moved_away(t, hold);
@@ -540,7 +569,8 @@ static int check_shown(struct tombstones *t, struct tier_hold *hold)
     return rc;
 }
 
-// Before the tombstone is written, and again before the first sweep.
+// Checks the unconfirmed holds of a deleted topic against the store: before its tombstone is written, and again before its first sweep.
+// They end after that second check, unless the store shows another history.
 static int check_deleted(struct tombstones *t, struct search s)
 {
     struct note *x = NULL;
@@ -568,11 +598,12 @@ static int check_deleted(struct tombstones *t, struct search s)
     return rc;
 }
 
+// Sets the metric of deleted topics that have not been swept yet.
 static void count(const struct tombstones *t)
 {
     uint64_t n = 0;
     for (const struct note *x = t->notes; x; x = x->hh.next)
-        n += !x->swept && (x->listed || !lives(t, x));
+        n += !x->swept && (x->listed || !topic_exists(t, x));
     if (reactor_metrics(t->m->r))
         metric_set(reactor_metrics(t->m->r), METRIC_TIER_TOMBSTONES, n);
 }
@@ -584,12 +615,13 @@ static void complain(const struct tombstones *t, int rc)
                      t->why.text);
 }
 
+// Checks all holds without an open log; an open log ends its hold itself. Sets `held` and `unchecked` of the notes for this round.
 static void check_holds(struct tombstones *t)
 {
     uint32_t n, closed = 0;
     struct tier_hold *all = tier_holds_copy(t->host->holds, &n);
     for (struct note *x = t->notes; x; x = x->hh.next) {
-        x->held = lives(t, x); // its logs may be open still, and their holds missing from `all`
+        x->held = topic_exists(t, x); // its logs may be open still, and their holds missing from `all`
         x->unchecked = false;
     }
     t->reminds = reactor_now(t->m->r) >= t->remind_at;
@@ -625,7 +657,7 @@ static void run_round(struct tombstones *t)
         check_holds(t);
     for (struct note *x = t->notes, *next; x && may_act(t); x = next) {
         next = x->hh.next;
-        complain(t, look_at(t, x));
+        complain(t, advance_note(t, x));
     }
     catalog_free(&t->catalog);
     count(t);

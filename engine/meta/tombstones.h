@@ -1,11 +1,16 @@
-// Tombstones carry the deletion of a topic to the remote store (T8).
+// Deletes the objects of a deleted topic from the remote store of tiered storage. A *tombstone* is an empty object there that marks a
+// topic as deleted. Only a RemoveTopicRecord makes a broker write one, never the mere absence of a topic (T8).
 //
-// A broker that tiers notes every RemoveTopicRecord in a file, before the topic's logs go and before a snapshot replaces the record.
-// A fiber then writes the tombstone, and deletes the topic's objects. It looks again for seven days, since an upload may land late.
-// Every broker does so, each a little later than the one with the next lower id, so none depends on another's access to the store.
-// Nothing is deleted of a topic that the metadata has: a backup may have brought it back, or a tombstone may name the wrong id.
-// Nor of one that another cluster with the same cluster id has described (T16). While the store has another history of a
-// partition, no tombstone is written and nothing is deleted (T23). The fiber stores those holds, and checks the ones without an open log.
+// A tiering broker notes every RemoveTopicRecord in a file, before the topic's logs are removed and before a snapshot replaces the
+// record. A fiber then writes the tombstone, and deletes the topic's objects. It checks again for seven days, since an upload may land
+// late. Every broker does so, each a little later than the one with the next lower id, so none depends on another's access to the
+// store.
+//
+// Nothing is deleted in these cases:
+// - The metadata has the topic: a backup may have brought it back, or a tombstone may name the wrong id.
+// - The store's catalog says that the topic belongs to another cluster with the same cluster id (T16).
+// - The store has leader epochs of a partition that this broker never saw, so that it may be a copy of the real owner (T23). Such a
+//   *hold* also keeps tombstones from being written. The fiber stores the holds, and checks those without an open log.
 //
 // The file, TOMBSTONES_FILE beside the metadata log's directory, has a line for each topic:
 //   STATE TIME TOPICID NAME     TIME: of the note, in ms since 1970; STATE: a letter, enum state in tombstones.c
@@ -19,16 +24,19 @@
 struct meta;
 struct tier_host;
 
-// From tier_keeper_start, for a broker with a store. Without this call, or if it is read-only, deletions are only noted. 0 or -ENOMEM.
+// Starts the fiber; tier_keeper_start calls this on a broker with a remote store. Without this call, or if the store is read-only,
+// deletions are only noted. Returns 0 or -ENOMEM.
 int tombstones_start(struct meta *m, const struct tier_host *h);
 
-// The controller's fiber, once the logs of deleted topics are closed. Makes their holds durable (T23).
+// Makes the holds durable, so that they outlast a restart (T23). For the controller's fiber, once the logs of deleted topics are
+// closed.
 void tombstones_save_holds(struct meta *m);
 
 // Pure. The key of a topic's tombstone.
 void tombstone_key(char out[BUCKET_KEY_MAX], const char *cluster_id, const char *topic,
                    const struct sl_uuid *id);
-// Pure. Reads NAME/TOPICID, with which the keys of both areas go on. Returns what follows; NULL: `key` does not begin so.
+// Pure. Parses the NAME/TOPICID with which keys continue in the store's areas "topics" and "deleted". Returns the rest of `key`, or
+// NULL if it does not begin that way.
 const char *tier_topic_parse(const char *key, char topic[TEXT_TOPIC_MAX + 1], struct sl_uuid *id);
 
 #endif

@@ -1,5 +1,9 @@
-// This file alters SCRAM users, with Kafka's errors in Kafka's order. Beyond it a credential that could never
-// log in is refused.
+// The controller's part of AlterUserScramCredentials. Each user's change is checked by itself, and gets its own error. The accepted
+// ones become metadata records, which are committed together; if that fails, they all get the error. A record has the keys that are
+// derived from the salted password, not that password.
+//
+// The checks return Kafka's errors, in Kafka's order. Beyond those, this refuses a credential that could never authenticate, a new user
+// that a node could not hold (capacity.h), and a deletion that would make the user's password in sluice.users valid again.
 #include "engine/meta/logins_private.h"
 
 #include "engine/auth/principal.h"
@@ -8,7 +12,7 @@
 #include "proto/gen/remove_user_scram_credential_record.h"
 #include "proto/gen/user_scram_credential_record.h"
 
-enum { MV_SCRAM = 11, USER_NAME_MAX = 1024 }; // 3.5-IV2
+enum { MV_SCRAM = 11, USER_NAME_MAX = 1024 }; // metadata.version 3.5-IV2; bytes
 
 static int16_t refuse(struct meta_user_change *c, int16_t error, const char *message)
 {
@@ -16,6 +20,7 @@ static int16_t refuse(struct meta_user_change *c, int16_t error, const char *mes
     return c->error = error;
 }
 
+// The checks that need no metadata.
 static int16_t check_alone(struct meta_user_change *c)
 {
     if (!c->name.n)
@@ -64,7 +69,7 @@ static int16_t check(struct meta *m, const struct meta_alter_users *a, struct me
     return KERR_NONE;
 }
 
-// A new password is always accepted.
+// Only a new user needs room. A new password for an existing one is always accepted.
 static int16_t check_capacity(const struct meta *m, struct meta_user_change *c, struct recs *rs)
 {
     char why[META_MESSAGE_MAX];
