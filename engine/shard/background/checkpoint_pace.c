@@ -1,10 +1,14 @@
-// See checkpoint_pace.h.
+// Slows producers down during a long checkpoint, so that the journal does not fill up and stop them all; checkpoint_pace.h says why.
+//
+// When a checkpoint begins, this counts the segment files that it has to sync. Each withholds a share of the journal's remaining space,
+// and releases it when it is done. An append that would use withheld space waits. At each tick after some progress the waiting appends
+// are tried again, with another partition in front each time. They fail only if their time limit passes without progress.
 #include "engine/shard/background/checkpoint_pace.h"
 
 #include "engine/log/journal/journal_left.h"
 #include "engine/shard/shard_private.h"
 
-// So many files withhold half a journal file, and more share that half. A few withhold next to nothing.
+// This many files together withhold half a journal file, and more files share that half. So a few withhold next to nothing.
 enum { MANY_FILES = 4096 };
 
 uint32_t checkpoint_pace_files(const struct log *l)
@@ -32,7 +36,7 @@ void checkpoint_pace_advance(struct shard *s, uint32_t files)
     s->pace.advanced = true;
 }
 
-// The journal does not know of the appends that were held here, and would not resume them.
+// Resumes the appends that were held here. The journal does not know of them, and would not resume them.
 void checkpoint_pace_end(struct shard *s)
 {
     bool held = s->pace.holds_appends;
@@ -54,12 +58,12 @@ bool checkpoint_pace_holds(struct shard *s, uint32_t bytes)
 void checkpoint_pace_resume(struct shard *s)
 {
     struct list_node *held = &s->holds[HOLD_JOURNAL];
-    // A file can also become free without a checkpoint, when one is added or has grown.
+    // A journal file can also become free without a checkpoint, when one is added or has grown.
     if (!s->pace.holds_appends || (!s->pace.advanced && journal_is_short(s->journal)))
         return;
     s->pace.holds_appends = s->pace.advanced = s->journal_stays_full = false;
     append_on_room(s);
-    // Otherwise a partition with an endless queue would take all that is released.
+    // Rotate the partitions, or one with an endless queue would take all the space that is released.
     struct list_node *first = list_pop_front(held);
     if (first)
         list_push_back(held, first);

@@ -1,4 +1,4 @@
-// Spreads the journal's last room over the time that a checkpoint takes.
+// Spreads the journal's last free space over the time that a checkpoint takes. (A checkpoint is what makes journal files reusable.)
 //
 // A checkpoint syncs every log that was written, finishes every full segment, and frees nothing before its end. With thousands of files
 // that takes longer than a fast producer needs to fill the journal, and all producers would stop. So each file that the checkpoint has yet
@@ -16,23 +16,24 @@ struct log;
 struct shard;
 
 struct checkpoint_pace {
-    uint64_t steps;     // of all checkpoints so far: progress, for the detection of stuck requests
-    uint32_t files;     // that the checkpoint has yet to visit
-    uint32_t share;     // bytes that each of them withholds
-    bool advanced;      // since appends were last resumed
-    bool holds_appends; // some partitions have HOLD_JOURNAL for its sake
+    uint64_t steps;     // progress of all checkpoints so far, for the detection of stuck requests
+    uint32_t files;     // segment files that the checkpoint has yet to visit
+    uint32_t share;     // journal bytes that each of those files withholds
+    bool advanced;      // the checkpoint has made progress since appends were last resumed
+    bool holds_appends; // some partitions wait (HOLD_JOURNAL) for withheld space
 };
 
-// Around one attempt at a checkpoint.
+// Call these before and after each attempt at a checkpoint.
 void checkpoint_pace_begin(struct shard *s);
 void checkpoint_pace_end(struct shard *s);
-// The files of a log that a checkpoint would have to sync now.
+// The number of the log's segment files that a checkpoint would have to sync now.
 uint32_t checkpoint_pace_files(const struct log *l);
-// The attempt has made progress, in which it has dealt with so many files; that may be 0. Does nothing outside of an attempt.
+// Reports progress, in which the attempt has finished `files` files; that may be 0. Does nothing outside of an attempt.
 void checkpoint_pace_advance(struct shard *s, uint32_t files);
-// Whether a batch of `bytes` must wait, with HOLD_JOURNAL. append_on_room follows when the checkpoint has advanced.
+// Whether a batch of `bytes` must wait. If so, the caller holds it with HOLD_JOURNAL, and append_on_room runs once the checkpoint has
+// advanced.
 bool checkpoint_pace_holds(struct shard *s, uint32_t bytes);
-// At each tick. Resumes the held appends if the checkpoint has advanced, which also restarts their time limit.
+// Call this at each tick. Resumes the held appends if the checkpoint has advanced, which also restarts their time limit.
 void checkpoint_pace_resume(struct shard *s);
 
 #endif

@@ -1,4 +1,16 @@
-// One fiber moves the partitions of a row, one after another. The files and journals are engine/log/move.h's.
+// Moves partitions between the log directories of one broker (AlterReplicaLogDirs). A partition stays on its reactor, and goes to the
+// target directory's shard. A *row* is one reactor's shards, and its *front* the first of them. One fiber per row works on its moves in
+// turn. engine/log/move.h handles the files; docs/internals/dirs.md says what a crash at each step leaves.
+//
+// 1. The log is copied in throttled rounds while it serves clients, until little is left.
+// 2. The *switch* begins: the partition is *frozen*, so that appends and fetches wait, and the rest is copied.
+// 3. Both copies get a *mark*, a file that makes a start use only the copy that the metadata names.
+// 4. The metadata assigns the partition to the target. This one durable step decides the move (S15).
+// 5. The partition changes its shard, the old copy is removed, and requests resume.
+//
+// If the switch fails or takes too long, it is undone, and tried again after a growing pause. If a directory has failed or the copy
+// cannot succeed, the copy is deleted and the partition stays. If it is unknown whether step 4 is durable, both directories go offline.
+// After a restart, move_resume finds the unfinished copies and begins their moves again.
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
@@ -14,14 +26,14 @@
 #include <string.h>
 
 enum {
-    IDLE_MS = 50,
-    HOLD_MS = 2000, // that appends wait for each of two things: the log's background work, and the metadata
-    RETRY_MS = 100, // after a switch that failed; doubled with each one
+    IDLE_MS = 50,   // between two checks while a move cannot go on
+    HOLD_MS = 2000, // the longest wait of a switch for the log's other work, and again for the metadata
+    RETRY_MS = 100, // the pause after a failure; doubled with each one
     RETRY_DOUBLINGS = 8,
-    REST_BYTES = 2 << 20, // that may be left for the switch; doubled with each round that did not get so far
-    REST_MS = 250,        // that copying them may take; doubled with each switch that failed
+    REST_BYTES = 2 << 20, // the most that may be left for the switch to copy; doubled with each round
+    REST_MS = 250,        // the time that the switch may take to copy it; doubled with each failure
     REST_DOUBLINGS = 5,
-    CHUNKS_A_SECOND = 8, // at least, under a throttle
+    CHUNKS_A_SECOND = 8, // a throttled copy is split into at least this many chunks
 };
 
 struct move {
@@ -29,12 +41,12 @@ struct move {
     struct part *p;
     struct shard *from, *to;
     struct log_move *copy;
-    bool active;    // a fiber is at it
-    bool cancelled; // and is to let go
-    uint32_t rounds, failures;
-    uint64_t not_before;
-    uint64_t
-        copy_until; // while it is frozen: the rest takes too long then, and is copied beside appends again
+    bool active;               // a fiber is working on this move
+    bool cancelled;            // that fiber is to stop
+    uint32_t rounds, failures; // rounds of copying, and failed steps, so far
+    uint64_t not_before;       // the earliest time of the next step, in ns of the reactor's clock
+    // The deadline for copying the rest while frozen. After it the switch is abandoned, and copying goes on beside appends.
+    uint64_t copy_until;
 };
 
 void shard_set_move_host(struct shard *s, struct move_host *host)
@@ -89,13 +101,14 @@ static bool gives_up(const struct move *m)
     return m->cancelled || stops(m->to) || shard_failure(m->from) || shard_failure(m->to);
 }
 
-// A deletion holds up the controller, and may wait for a checkpoint that waits for the frozen partition.
+// Whether to stop waiting for the metadata. A deletion of partitions ends the wait too: it holds up the controller, and may itself wait
+// for a checkpoint that waits for the frozen partition.
 static bool waited_enough(const struct move *m, uint64_t until)
 {
     return gives_up(m) || now_of(m) >= until || m->to->row->deleting;
 }
 
-// Any shard of the row waits with its stop for such a fiber.
+// Starts a fiber that counts in row->movers. No shard of the row finishes its stop while such a fiber runs.
 static void spawn(struct shard *s, fiber_fn fn, void *arg)
 {
     (void)must_have(fiber_spawn(s->r, fn, arg, 0));
@@ -121,6 +134,7 @@ static uint32_t pace_most(void *arg)
     return (uint32_t)SL_MIN(m->to->move_host->rate(m->to->r) / CHUNKS_A_SECOND, (uint64_t)UINT32_MAX);
 }
 
+// Waits until the throttle allows `bytes`. A frozen partition is not throttled, but has a deadline. Returns false to abort the copying.
 static bool pace_pay(void *arg, uint32_t bytes)
 {
     struct move *m = arg;
@@ -142,11 +156,12 @@ static bool pace_pay(void *arg, uint32_t bytes)
 }
 
 // ---- the metadata -------------------------------------------------------------------------------------------------------------
+// One request to the metadata to assign the partition's directory. It runs in a fiber of its own, so that the move can stop waiting.
 struct errand {
     struct move_assignment a;
     struct shard *front;
     struct move_host *host;
-    bool done, awaited;
+    bool done, awaited; // the reply has come; the move waits and frees this, otherwise the fiber does
 };
 
 static void errand_fiber(void *arg)
@@ -184,6 +199,7 @@ static bool is_assigned(const struct move *m, const struct shard *s)
     return s->move_host->is_assigned(s->r, &m->p->key.topic_id, m->p->key.partition, s->cfg.dir_no);
 }
 
+// Returns the assignment's result, or -EAGAIN if the wait has ended and the assignment could still be withdrawn.
 static int await_errand(const struct move *m, struct errand *e, uint64_t until)
 {
     for (e->awaited = true; !e->done; log_env_wait(&m->to->env, UINT64_MAX)) {
@@ -198,7 +214,8 @@ static int await_errand(const struct move *m, struct errand *e, uint64_t until)
     return rc;
 }
 
-// 0: the metadata names the target. -EIO: that is not known. -EAGAIN: it does not, or in a cluster is going to be corrected.
+// Has the metadata assign the partition to the target. Returns 0 if it does now, and -EIO if that is not known. -EAGAIN: it does not,
+// or in a cluster the assignment is being undone.
 static int assign(struct move *m)
 {
     uint64_t until = now_of(m) + HOLD_MS * MS;
@@ -208,7 +225,8 @@ static int assign(struct move *m)
     for (; !is_assigned(m, m->to); fiber_sleep(MS))
         if (waited_enough(m, until)) {
             // The assignment may still be committed. Until the node has stored that it was undone, a start would take the target's
-            // copy, and lose what was appended here (S15). The move itself must not wait: a deletion may be waiting for it.
+            // copy, and lose what was appended here (S15). So appends are held. The move itself must not wait: a deletion may be
+            // waiting for it.
             if (!SL_CANARY(UNDO_NOT_AWAITED))
                 part_hold(m->p, HOLD_UNDO);
             (void)errand_begin(m, m->to, m->from);
@@ -223,12 +241,13 @@ static bool is_busy(const struct part *p)
     return p->readers || p->hold;
 }
 
+// Keeps new requests away from the partition, and waits for those under way. Returns -EAGAIN if they have not ended by `until`.
 static int hold_requests(struct move *m, uint64_t until)
 {
     struct part *p = m->p;
     log_claim(p->log, LOG_OP_MOVE);
     part_resume(p, HOLD_JOURNAL);
-    fiber_yield(); // fibers that were started for it come first
+    fiber_yield(); // lets the fibers run that were already started for the partition
     while (is_busy(p) && !gives_up(m) && now_of(m) < until)
         log_env_wait(&p->s->env, until);
     return is_busy(p) || gives_up(m) ? -EAGAIN : 0;
@@ -246,7 +265,7 @@ static void release_requests(struct part *p)
     watch_fire_part(p);
 }
 
-// No suspension.
+// Hands the partition to the target's shard. This does not suspend, so no request sees a state in between.
 static void change_shard(struct move *m)
 {
     struct part *p = m->p;
@@ -272,14 +291,15 @@ static void leave_old_copy(struct move *m)
                log_topic(m->p->log), m->p->key.partition, m->from->cfg.dir, strerror(-rc));
 }
 
-// Both copies are whole and marked while the metadata decides (S15).
+// The switch of a frozen log. Both copies are complete and marked while the metadata decides, so a start can use either (S15).
 static int switch_frozen(struct move *m)
 {
     m->copy_until = now_of(m) + (REST_MS * MS << SL_MIN(m->failures, (uint32_t)REST_DOUBLINGS));
     int rc = log_move_complete(m->copy);
     if (rc || gives_up(m))
         return rc ? rc : -EAGAIN;
-    // The metadata log may be in either directory, where its append may wait for a checkpoint. So those go on.
+    // The metadata log may be in either directory, where its append may wait for a checkpoint. So checkpoints must go on: the source's
+    // no longer wait for this log, and the target's stop short of the journal file that gets the log's state.
     m->to->move_holds = journal_open_generation(m->to->journal);
     m->p->settled = true;
     fiber_cond_broadcast(part_changed(m->p));
@@ -308,7 +328,8 @@ static int switch_over(struct move *m)
     rc = rc ? rc : log_move_freeze(m->copy, until);
     if (!rc) {
         rc = switch_frozen(m);
-        tier_close(p->log); // its work has ended at the closed gate, and begins anew
+        // The freeze has ended the log's tiering work, which release_requests starts again.
+        tier_close(p->log);
     }
     release_requests(p);
     if (!rc)
@@ -337,24 +358,25 @@ static void move_end(struct move *m)
 static void discard(struct move *m)
 {
     m->active = true;
-    (void)log_move_discard(m->copy); // else the next start goes on with it
+    (void)log_move_discard(m->copy); // if this fails, the next start resumes the move
     upkeep_trash_later(m->to);
     move_end(m);
 }
 
-static bool other_has_it(const struct move *m)
+static bool target_has_partition(const struct move *m)
 {
     struct part *other = NULL;
     HASH_FIND(hh, m->to->parts, &m->p->key, sizeof(m->p->key), other);
     return other != NULL;
 }
 
-// 0: it has moved. 1: not yet. Or -errno.
+// One round of copying, and the switch if little is left. Returns 0 if the partition has moved, 1 if not yet, or -errno.
 static int step(struct move *m)
 {
     if (shard_failure(m->from) || shard_failure(m->to))
         return -EIO;
-    if (!m->from->journal || !m->to->journal || !m->to->move_host->rate(m->to->r) || other_has_it(m)) {
+    if (!m->from->journal || !m->to->journal || !m->to->move_host->rate(m->to->r) ||
+        target_has_partition(m)) {
         m->not_before = now_of(m) + IDLE_MS * MS;
         return 1;
     }
@@ -398,7 +420,8 @@ static struct move *next_due(struct shard *front)
     return NULL;
 }
 
-// A move keeps its turn while it gets closer: else its log would grow again while the others are copied.
+// A move stays first in the queue while it makes progress, or its log would grow again while the others are copied. It goes to the back
+// after a failure, or after many rounds.
 static void run(struct shard *front, struct move *m)
 {
     m->active = true;
@@ -489,7 +512,7 @@ static int16_t request_one(struct shard *front, const struct shard_move_part *x)
         return KERR_INVALID_REPLICA_ASSIGNMENT;
     int rc = p->s == to || has_space(to, p) ? 0 : -ENOSPC;
     if (!rc)
-        move_cancel(p); // it may be too late for that: then the partition moves on from where it is now
+        move_cancel(p); // if the earlier move finishes instead, the partition moves on from its new directory
     if (!rc && p->s != to)
         rc = move_begin(p, to);
     if (rc)
@@ -534,6 +557,7 @@ static bool is_own_future(void *arg, const struct io_dirent *e)
            shard_of(&key.topic_id, key.partition, s->cfg.shards) == s->cfg.shard;
 }
 
+// Handles one unfinished copy that the last run left in this directory: begins its move again, or deletes it if that does not apply.
 static int resume_one(struct shard *s, const char *name)
 {
     char path[SL_PATH_BYTES];

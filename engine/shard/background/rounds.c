@@ -1,8 +1,12 @@
-// See rounds.h.
+// Runs the file operations of creating or deleting many partitions in *rounds*, so that they do not delay the journal's commits
+// (rounds.h). A *step* is one call of the caller's function, and up to WORKERS fibers share the steps of a round.
+//
+// On a disk without commits a round takes up to STEPS_MAX steps at once. Otherwise it first waits for its turn in the I/O scheduler,
+// and takes only rounds.first steps, doubled for each second that the work has lasted. Steps handle their own errors.
 #include "engine/shard/background/rounds.h"
 
 enum {
-    WORKERS = 16,    // their syncs share commits of the file system
+    WORKERS = 16,    // their concurrent syncs share commits of the file system's own journal
     STEPS_MAX = 256, // of a round; also how soon the work notices commits that begin
     DOUBLINGS_MAX = 8,
 };
@@ -40,8 +44,9 @@ static void run_steps(const struct log_env *env, struct round x)
     fiber_wait(&x.workers);
 }
 
-// The steps are counted afterwards, as one request each, and the round's duration sets the pause at the floor. Transfers that stayed open
-// meanwhile would deadlock: a deletion waits for a compaction or a move, which may remove a file in the same class.
+// The I/O scheduler learns of the steps only afterwards, as one request each, and the round's duration sets its pause when it grants
+// only the minimum rate. Keeping transfers open during the steps would deadlock: a deletion waits for a compaction or a move, which may
+// have to remove a file in the same I/O class.
 void rounds_run(const struct rounds *r, struct log_env *env, uint32_t left, void (*step)(void *arg))
 {
     struct round x = {.step = step, .arg = r->arg, .left = SL_MIN(left, (uint32_t)STEPS_MAX)};

@@ -1,4 +1,12 @@
-// See scrub.h. A timer decides when the next step is due, and a short-lived fiber takes it.
+// A shard's *scrubber* reads all its logs in the background, to find corruption before a consumer does. scrub.h has the schedule.
+//
+// A *pass* begins with a plan: the shard's partitions in a fixed order, each with its *cost*, about the bytes to read. A timer decides
+// when the next *step* is due, and a short-lived fiber takes it: it checks one piece of one log. The pause after a step is proportional
+// to its cost. The *mark* is the position in the pass. It is saved to a file now and then, so that a restart continues there.
+//
+// A corrupt segment is reported for repair, and the pass goes on. A step that fails is retried for about a minute, and then its
+// partition is left to the next pass. If the file is missing or corrupt, the pass starts over. EIO on writing it takes the directory
+// offline.
 #include "engine/shard/background/scrub.h"
 
 #include "engine/base/canary.h"
@@ -14,12 +22,13 @@
 #include <errno.h>
 #include <stdio.h>
 
-// Parts of the interval.
+// Fractions of sluice.scrub.interval.ms: how often a pass begins, when it should be done, how long it takes on an idle disk, and how
+// long at the highest rate.
 static const double PASS_EVERY = 0.5, PASS_DUE = 0.45, PASS_IDLE = 0.125, PASS_FASTEST = 0.0625;
 enum {
     INTERVAL_MIN_MS = 100,
-    LOOK_MS = 5000, // at the setting, at least so often
-    SAVE_MS = 60000,
+    LOOK_MS = 5000,  // the setting is read at least this often
+    SAVE_MS = 60000, // the longest pause between two saves of a changed mark
     RETRY_MS = 100,
     RETRIES = 600, // of one step, before its partition is left to the next pass
     // A commit may queue behind a read. So beside commits reads are small, unless that would take too many of the disk's IOPS.
@@ -27,44 +36,46 @@ enum {
     SMALL_READS_PER_SECOND = 100,
 };
 
+// One partition of a pass.
 struct planned {
     struct part_key key;
-    int64_t end;
-    uint64_t cost; // that is left
+    int64_t end;   // its log end offset when the pass was planned
+    uint64_t cost; // bytes that are left
 };
 
 struct scrubber {
     struct shard *s;
     struct timer timer;
-    bool working; // its fiber runs
-    int64_t interval_ms;
+    bool working;        // its fiber runs
+    int64_t interval_ms; // sluice.scrub.interval.ms; 0: scrubbing is off
     struct scrub_mark mark;
-    bool unsaved, progressed; // the file lacks the mark; and a step was taken since
-    uint64_t saved_at;
-    // The pass. `plan` is NULL between two.
+    bool unsaved, progressed; // since the last save: the mark has changed; a step was taken
+    uint64_t saved_at;        // ns of the reactor's clock, like step_at
+    // The current pass; NULL between passes.
     struct planned *plan;
-    uint32_t plan_n, next;
-    struct log_scrub *log; // of plan[next], once that is begun
-    uint64_t total, remaining;
-    uint64_t step_at, step_cost; // of the last step: when it began
-    uint32_t retries;
+    uint32_t plan_n, next;       // `next` is the index of the partition in progress
+    struct log_scrub *log;       // the state of checking plan[next]; NULL until that has begun
+    uint64_t total, remaining;   // the cost of the whole pass, and of its rest, in bytes
+    uint64_t step_at, step_cost; // when the last step began, and its cost
+    uint32_t retries;            // failures of the current step
 };
 
-// A wall clock that was set back must not postpone the pass.
+// Returns the ms since a stored time. A time in the future is lowered to now: a wall clock that was set back must not postpone the
+// pass.
 static int64_t ms_since(const struct scrubber *x, int64_t *wall_ms)
 {
     *wall_ms = SL_MIN(*wall_ms, expiry_stamp_ms(x->s->r));
     return expiry_stamp_ms(x->s->r) - *wall_ms;
 }
 
-// For how long data has surely gone unchecked: a leap of the clock does not count until it takes effect.
+// For how long data has certainly gone unchecked. A jump of the wall clock does not count until the expiry clock has accepted it.
 static int64_t unchecked_ms(struct scrubber *x)
 {
     int64_t earliest = expiry_now_ms(x->s->r), doubt = earliest ? expiry_stamp_ms(x->s->r) - earliest : 0;
     return SL_MAX(ms_since(x, &x->mark.covered_ms) - doubt, INT64_C(0));
 }
 
-// The shards of a row share their reactor's metrics.
+// Sets the metrics. A reactor's shards, its *row*, share them, so this adds up all of those.
 static void publish(const struct shard *s)
 {
     struct metrics *m = reactor_metrics(s->r);
@@ -112,7 +123,7 @@ static void load(struct scrubber *x)
     (void)fio_close(f);
 }
 
-// Without space the next start repeats some reads.
+// Errors other than EIO, such as a full disk, are ignored: the next start then only repeats some reads.
 static void save(struct scrubber *x)
 {
     struct shard *s = x->s;
@@ -192,7 +203,7 @@ static void plan_pass(struct scrubber *x)
     }
     sl_sort(x->plan, x->plan_n, sizeof(*x->plan), by_key);
     x->step_at = reactor_now(s->r);
-    // Otherwise a broker that always restarts within one pause would never take a step.
+    // A late pass takes its first step at once. Otherwise a broker that always restarts within one pause would never take a step.
     bool late = (double)ms_since(x, &x->mark.began_ms) >= PASS_DUE * (double)x->interval_ms;
     x->step_cost = late ? 0 : SCRUB_FILES_COST;
     mark_next(x);
@@ -207,7 +218,7 @@ static bool disk_is_idle(const struct shard *s)
     return !disk_has_commits(s->env.sched.disk, reactor_now(s->r));
 }
 
-// The time from the last step to the next one, in ms for each byte of the former.
+// The pause between two steps, in ms for each byte that the earlier one has cost.
 static double pace(struct scrubber *x, bool idle)
 {
     double interval = (double)x->interval_ms, even = interval / (double)x->total;
@@ -222,7 +233,7 @@ static uint64_t pause_ns(struct scrubber *x, bool idle)
     return (uint64_t)(SL_MIN(pace(x, idle) * (double)x->step_cost, (double)x->interval_ms) * (double)MS);
 }
 
-// When there is work, or the disk may have become idle.
+// Returns when the next step or pass is due, or when to check whether the disk has become idle. UINT64_MAX: never.
 static uint64_t due_at(struct scrubber *x)
 {
     uint64_t now = reactor_now(x->s->r);

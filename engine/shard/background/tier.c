@@ -1,5 +1,11 @@
-// The shard gives engine/log/tier what it needs of a partition, and lets a follower begin at its leader's
-// tiered end.
+// Connects a shard's partitions to tiered storage, whose work is done in engine/log/tier. This file has:
+//
+// - The callbacks (struct tier_owner) by which that code wakes fetches, restarts an empty log at the remote store's end, appends a lost
+//   transaction marker or a batch that skips offsets, and reports corruption. A callback that cannot proceed now, as during a move
+//   between log directories or without room to append, returns -EAGAIN.
+// - part_configure, which applies new log settings, and starts tiering if they ask for it.
+// - The *join* of a follower whose next records are only in the remote store. A fiber loads the log's history from there, and the log
+//   then begins at the leader's tiered end. If loading fails, the follower gets -EREMOTEIO.
 #include "engine/base/must.h"
 #include "engine/batch/filler.h"
 #include "engine/batch/record.h"
@@ -18,7 +24,8 @@ static void on_changed(struct log *l)
     upkeep_trash_later(p->s);
 }
 
-// A replica rests meanwhile, and then leads anew from the new end.
+// Makes an empty log continue at the remote store's end, so that offsets are not used twice (T11). In a cluster the replica gives its
+// role up meanwhile, and then leads anew from the new end.
 static int begin_after(struct log *l, struct log_history *h)
 {
     struct part *p = log_user(l);
@@ -53,6 +60,7 @@ static bool leads(const struct part *p)
     return !p->closing && !p->s->stopping && !p->s->env.failed && (!p->replica || replica_leads(p));
 }
 
+// Appends a batch that the broker has built itself. Returns -EAGAIN if the leadership changes, or there is no room within ROOM_WAIT_NS.
 static int append_marker(struct part *p, const uint8_t *batch, size_t n)
 {
     struct log_append la = {.bytes = (uint32_t)n};
@@ -75,7 +83,7 @@ static int append_marker(struct part *p, const uint8_t *batch, size_t n)
     return 0;
 }
 
-// In the epochs that the log knows, so that it fences neither the producer nor its coordinator.
+// The marker has the producer epoch and coordinator epoch that the log already knows, so that it fences neither of them.
 static int end_transaction(struct log *l, int64_t producer_id, bool commit)
 {
     struct part *p = log_user(l);
@@ -96,6 +104,7 @@ static int end_transaction(struct log *l, int64_t producer_id, bool commit)
     return rc;
 }
 
+// Appends a *filler*, a batch that only takes up `offsets` offsets.
 static int leave_gap(struct log *l, int32_t offsets)
 {
     struct part *p = log_user(l);
@@ -140,7 +149,8 @@ void part_configure(struct part *p, const struct log_config *cfg)
     upkeep_watch_space(p->s);
 }
 
-// The first epoch that it has seems to begin at the local start, and a follower would keep its own records below that.
+// While the epochs below the local start are lost, the first known epoch seems to begin there. A follower with an older epoch would get
+// a wrong end for it, and keep its own diverging records below that offset.
 bool shard_knows_epoch(const struct part *p, int32_t epoch)
 {
     const struct epoch_cache *epochs = log_epochs(p->log);
@@ -149,15 +159,17 @@ bool shard_knows_epoch(const struct part *p, int32_t epoch)
 }
 
 // ---- a follower ---------------------------------------------------------------------------------------------------------------
+// The arguments of follower_join, for its fiber.
 struct join {
     struct shard *s;
     struct part_key key;
-    uint64_t id;
-    int64_t log_start, end;
-    int32_t epoch;
+    uint64_t id;            // equals replica->joining while this join is still wanted
+    int64_t log_start, end; // the leader's log start offset, and the end of its remote records
+    int32_t epoch;          // the leader epoch of the last remote record
 };
 
-// The partition is not held meanwhile: it may be deleted while the store hangs (T15).
+// Looks the partition up again; NULL if the join is no longer wanted. The fiber holds no reference, so that the partition can be
+// deleted while the remote store hangs (T15).
 static struct part *joiner(const struct join *j)
 {
     struct part *p = shard_find(j->s, &j->key.topic_id, j->key.partition);

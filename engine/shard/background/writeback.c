@@ -1,16 +1,20 @@
-// A shard writes its logs' dirty bytes to their segments rarely, in large pieces, and evenly.
+// *Write-back* copies acknowledged records from memory to their segment files. Until then they are *dirty*: durable only in the
+// journal. A shard writes them rarely, in large pieces, and evenly, with worker fibers that take one log at a time.
 //
-// The journal is the clock. Each byte that it takes earns write-back some credit, and a log is written when there is credit for
-// it. So write-back has no bursts of its own, and on a saturated disk it gets its share in step with the commits.
+// The journal sets the pace. Each byte that it takes earns write-back some *credit*, and a log is written when there is credit for it.
+// So write-back has no bursts of its own, and on a saturated disk it gets its share in step with the commits. There are two accounts:
 //
-// - A ripe log (dirty.h) is written as soon as the credit allows.
-// - Others wait until they have gathered a useful amount. That takes a *span* of journal: LOG_BYTES for each dirty log. The
-//   oldest log earns nothing until it is 0.7 spans old, so a burst runs at the journal's full rate. At one span it
-//   earns a byte for a byte, which is the steady state, and beyond that more.
-// - Credit that stays unspent means that write-back is falling behind. It may then keep more in flight: at first only what the commits'
-//   latency budget allows, so that the disk's path can change before a queue has formed (write_path.h). In the end appends
-//   wait for it a few milliseconds at a time, long before the journal or memory is full.
-// - Whatever the credit, logs are written when they are too old in time, or when there are too many dirty bytes.
+// - One is for *ripe* logs, whose write would not get cheaper by waiting (engine/log/dirty.h). They are written as the credit allows.
+// - The other is for the oldest log. Logs wait until they have gathered a useful amount, which takes a *span* of journal bytes:
+//   LOG_BYTES for each dirty log. The oldest earns nothing until it is 0.7 spans old, so a burst runs at the journal's full rate. At
+//   one span it earns a byte for a byte, which is the steady state, and beyond that more.
+//
+// Credit that stays unspent means that write-back is falling behind. It may then keep more in flight: at first only what the commits'
+// latency budget allows, so that the disk can change to direct writes before a queue has formed (engine/io/write_path.h). In the end
+// appends wait for it a few milliseconds at a time, long before the journal or memory is full. Whatever the credit, logs are also
+// written when they have been dirty for too long, or when there are too many dirty bytes.
+//
+// After a shortage, as of disk space or memory, the write is tried again later. Any other error takes the log directory offline.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/canary.h"
@@ -22,12 +26,13 @@
 enum {
     LOG_BYTES = 512 << 10,
     WORKERS = IOSCHED_URGENT_TRANSFERS,
-    WORKERS_CALM = 4,
+    WORKERS_CALM = 4, // the most workers for logs that are due without credit
 };
-static const uint64_t REST_NS = 100 * MS;
+static const uint64_t REST_NS = 100 * MS; // without a commit for this long, the shard counts as idle
 
 // ---- credit -------------------------------------------------------------------------------------------------------------
-// The oldest log gets 1.75 spans old after a rest, and files are freed and filled a quarter of a span at a time.
+// The journal bytes that a span needs. The oldest log gets 1.75 spans old after an idle time, and journal files are freed and filled a
+// quarter of a span at a time.
 static uint64_t journal_for_span(const struct shard *s, uint64_t span)
 {
     return 2 * span + span / 4 + s->cfg.journal.file_bytes;
@@ -40,13 +45,14 @@ uint64_t writeback_span(const struct shard *s)
     return SL_MAX(SL_MIN(SL_MIN(span, room / 9 * 4), s->cfg.dirty_bytes), 1u);
 }
 
-// Nothing is saved up for later, nor beyond what there is to write.
+// Adds credit, up to the dirty bytes. An account that has nothing to write (!any) saves nothing up for later.
 static void earn(const struct shard *s, struct writeback_account *a, uint64_t bytes, double rate, bool any)
 {
     int64_t most = any ? (int64_t)s->env.dirty_bytes : 0;
     a->credit = SL_MIN(a->credit + (int64_t)((double)bytes * rate), most);
 }
 
+// Whether records have returned from direct writes to the journal within the last span. `at`: the journal's bytes so far.
 static bool is_returning(struct shard *s, uint64_t at, uint64_t span)
 {
     struct writeback *w = &s->writeback;
@@ -85,6 +91,7 @@ bool writeback_is_behind(const struct shard *s)
     return w->oldest.writing && policy_is_behind(backlog(&w->oldest), s->cfg.journal.max_group);
 }
 
+// Whether write-back holds back in favor of commits, because the load exceeds what the disk can do through the journal.
 static bool yields(const struct shard *s)
 {
     return s->cfg.direct.adaptive && write_path_demand_exceeds(&s->env.sched.disk->path);
@@ -106,7 +113,8 @@ static uint64_t window_for_credit(const struct shard *s)
     return bytes > IOSCHED_CALM_BYTES ? bytes : 0;
 }
 
-// Checkpoints and the memory for appends wait for write-back, and for the writes of replicas that catch up.
+// The I/O scheduler's callback: how many bytes a class may urgently keep in flight, or 0. Only write-back and the writes of replicas
+// that catch up can be urgent, because checkpoints and the memory for appends wait for them.
 static uint64_t urgency(const struct iosched *sched, enum io_class cls)
 {
     const struct shard *s = SL_CONTAINER_OF(sched, struct shard, env.sched);
@@ -117,7 +125,8 @@ static uint64_t urgency(const struct iosched *sched, enum io_class cls)
     bool is_short = journal_is_short(s->journal);
     if (is_short && (cls == IO_WRITEBACK || SL_CANARY(CATCH_UP_RUSHES)))
         return IOSCHED_URGENT_BYTES;
-    // The faster these are written, the sooner more come, and the checkpoint would queue behind those.
+    // Catch-up writes are not rushed for a short journal. The faster they are written, the sooner more come, and the checkpoint would
+    // queue behind those.
     if (cls == IO_CATCH_UP)
         return SL_MAX(catch_up_window(&s->catch_up), is_short ? (uint64_t)IOSCHED_CALM_BYTES : 0);
     return window_for_credit(s);
@@ -135,7 +144,7 @@ static bool is_too_old(const struct shard *s, const struct log *l)
            !disk_is_slow(s->env.sched.disk, now);
 }
 
-// NULL: none is due. *account: the one that pays for it; NULL if it is due without credit.
+// Returns the next log to write, or NULL. Sets *account to the account that pays for it, or to NULL if the log is due without credit.
 static struct log *due(struct shard *s, struct writeback_account **account)
 {
     struct writeback *w = &s->writeback;
@@ -189,7 +198,7 @@ static void resume_appends(struct shard *s)
     append_on_room(s);
 }
 
-// After a shortage what is not written stays in memory and in the journal, and is tried again (S8).
+// Writes logs while any is due. After a shortage the unwritten records stay in memory and in the journal, and are tried again (S8).
 static void worker(void *arg)
 {
     struct shard *s = arg;
@@ -218,7 +227,7 @@ static void worker(void *arg)
     shard_fiber_ends(s);
 }
 
-// One worker at a time: each starts the next when it has taken its log.
+// Workers start one at a time: each starts the next when it has taken its log.
 void writeback_start(struct shard *s)
 {
     struct writeback *w = &s->writeback;
@@ -239,7 +248,8 @@ void writeback_look(struct shard *s)
     struct write_path *path = &s->env.sched.disk->path;
     if (s->env.dirty_bytes > POLICY_YIELDED_BYTES && yields(s) && write_path_is_direct(path))
         write_path_writeback_waits(path);
-    // Each log once at most: one that has nothing durable yet must wait for the next commit.
+    // Until the next call, allow only as many writes as there are dirty logs: one that has nothing durable yet must wait for the next
+    // commit.
     if (reactor_now(s->r) >= w->retry_at)
         w->left = s->env.dirty_logs;
     iosched_pump(&s->env.sched);

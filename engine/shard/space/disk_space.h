@@ -1,4 +1,9 @@
-// disk_watch.c has the free space measured on another thread, so disk_watch_space knows only of the last two seconds. The shard's thread.
+// How a shard deals with low disk space: the thresholds, and the files that it deletes first. Those are the files of deleted topics
+// that are *kept* for a delay (kept_files.c), deleted segment files that wait to be *reused* for new segments (reused_files.c), and the
+// *ballast*, a file that reserves space for overwriting the latter (reuse_ballast.c).
+//
+// The free space is measured on another thread, and disk_watch_space ignores a measurement older than two seconds. Call these functions
+// on the shard's thread; none of them suspends.
 #ifndef SLUICE_ENGINE_SHARD_SPACE_DISK_SPACE_H
 #define SLUICE_ENGINE_SHARD_SPACE_DISK_SPACE_H
 
@@ -9,7 +14,7 @@
 
 struct shard;
 
-// Whether space is short, or was so at the last measurement, however old that is. Only for what deletes nothing early.
+// Whether space is short, or was so at the last measurement, however old that is. Do not use this to delete anything early.
 bool disk_watch_was_short(const struct shard *s);
 // Whether an operation has found no space in the last seconds.
 bool disk_watch_found_no_space(const struct shard *s);
@@ -20,32 +25,34 @@ static inline uint64_t disk_watch_low_mark(uint64_t total)
     return SL_MIN(total / 10, UINT64_C(4) << 30);
 }
 
-// Likewise for DISK_SPACE_NONE. A volume that was full has to have so many free again.
+// The same for DISK_SPACE_NONE. A volume that was full must have this many bytes free again to count as recovered.
 static inline uint64_t disk_watch_full_mark(uint64_t total)
 {
     return SL_MIN(total / 20, UINT64_C(256) << 20);
 }
 
-// The free bytes below which deleted files give way that are only kept for a while.
+// The free bytes below which kept files and files for reuse are deleted early.
 uint64_t disk_watch_keeping_mark(uint64_t total);
 
-// reused_files.c. Whether files wait for reuse, a segment or a stray may have old bytes, or there is a ballast for them.
+// reused_files.c. Whether files wait for reuse, there is a ballast, or a segment or stray directory may have *old bytes*: what is left
+// of a deleted segment in a reused file.
 bool reused_files_exist(const struct shard *s);
-// Twice a second while they do, or the shard has trash: ends what has reached its deadline, and all if space is short. No suspension.
+// Call this twice a second while that holds, or the shard has trash (files that await deletion). It removes what has reached its
+// deadline, and everything if space is short.
 void reused_files_tick(struct shard *s);
-// The bytes that waiting files, old bytes and their ballast free on this disk, while space has been short
-// for too short a time for a measurement to show that. Later 0.
+// The bytes that removing all of that frees on this disk. Nonzero only in the first two seconds of a shortage, in which a measurement
+// may not show them yet.
 uint64_t reused_files_freed(const struct shard *s);
 
-// reuse_ballast.c. After log_env_init.
+// reuse_ballast.c. Call this after log_env_init.
 void reuse_ballast_init(struct shard *s);
-// The ballast grows with the journal, or is removed if it `gives_way`. No suspension.
+// Grows the ballast with the journal, or removes it if `gives_way` is set.
 void reuse_ballast_tick(struct shard *s, bool gives_way);
 
-// kept_files.c. Twice a second while the shard has trash: updates the metric of deleted topics' files, and releases those that have to
-// give way. Returns whether the trash has new work. No suspension.
+// kept_files.c. Call this twice a second while the shard has trash. It updates the metric of deleted topics' files, and has them
+// deleted early if space is short. Returns whether the trash has new work.
 bool kept_files_tick(struct shard *s);
-// Shows the other shards when its oldest kept topic was deleted. They may take their turn before its first tick.
+// Shows the directory's other shards when this shard's oldest kept topic was deleted. They may need that before its first tick.
 void kept_files_publish(struct shard *s);
 
 #endif

@@ -1,8 +1,13 @@
-// This file detects when a log directory is full or stalled, and when it has recovered; see health.h.
+// Detects that a log directory is full or stalled, and that it has recovered. The state is shared by the directory's shards
+// (engine/shard/health/health.h); in a cluster an unhealthy directory makes its replicas leave the ISR.
 //
-// A directory is stalled when writes are outstanding and none completes, in any of its shards. A slow disk completes some. Where
-// appends wait for something else, memory say, a probe write settles it. Recovery is proven by probes, too: a directory that has
-// stepped aside gets no other writes. An idle shard does not tick.
+// A timer ticks while the shard has writes outstanding. The directory is *stalled* if none completes for health.stall_ns, in any of its
+// shards; a merely slow disk completes some. Appends may also wait for something else, such as memory. So after a sixth of that time a
+// *probe*, a small synced write to a scratch file, tests the disk itself. In a cluster the directory is *full* as soon as a write finds
+// no space.
+//
+// An unhealthy directory may get no other writes, so one shard keeps probing it. It is healthy again after a *probation* without
+// trouble, which doubles with each quick relapse. Times are ns of the reactor's clock.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/file_names.h"
@@ -15,8 +20,8 @@
 #include <stdio.h>
 
 static const uint64_t TICK_NS = 250 * MS;
-static const uint64_t NO_SPACE_NS = 5000 * MS;  // for which a failed write shows that it is full
-static const uint64_t SPACE_AGE_NS = 2000 * MS; // for which a measurement holds
+static const uint64_t NO_SPACE_NS = 5000 * MS;  // how long a failed write counts as a sign of a full disk
+static const uint64_t SPACE_AGE_NS = 2000 * MS; // how long a measurement of the free space is valid
 enum { PROBE_BYTES = 256 << 10, RELAPSES_MAX = 5 };
 
 static struct dir_health *dir_of(const struct shard *s)
@@ -35,6 +40,7 @@ static uint64_t since(const struct shard *s, uint64_t then)
     return now > then ? now - then : 0; // another reactor's turn may have begun later
 }
 
+// Notes trouble in the directory. The one shard that changes its state logs that, and wakes the other reactors.
 static void declare(struct shard *s, enum dir_state state)
 {
     struct dir_health *d = dir_of(s);
@@ -52,7 +58,8 @@ static void declare(struct shard *s, enum dir_state state)
     health_changed(s->disk.health);
 }
 
-// A standalone broker has nobody to step aside for: it refuses appends one by one (S8).
+// A standalone broker has no other replica to take over, so it does not declare the directory full. It refuses appends one by one until
+// there is space again (S8).
 void disk_watch_error(struct shard *s, int err)
 {
     if (!io_is_no_space(err))
@@ -87,7 +94,7 @@ bool disk_watch_found_no_space(const struct shard *s)
     return failed_at && since(s, failed_at) < NO_SPACE_NS;
 }
 
-// The free bytes do not show a quota, or a lack of inodes.
+// A failed write counts before the measurement, because the free bytes do not show a quota or a lack of inodes.
 enum disk_space disk_watch_space(const struct shard *s)
 {
     if (disk_watch_found_no_space(s) || (s->disk.health && dir_of(s)->state == DIR_FULL))
@@ -101,13 +108,14 @@ bool disk_watch_was_short(const struct shard *s)
 }
 
 // ---- probes -----------------------------------------------------------------------------------------------------------------
+// Notes that a file operation has completed, even with an error, and passes its result on.
 static int progress(struct shard *s, int rc)
 {
     dir_of(s)->progress_at = reactor_now(s->r);
     return rc;
 }
 
-// The file has no name while it has blocks, so a crash leaves at most an empty one.
+// The file is unlinked before it gets any blocks, so a crash leaves at most an empty one.
 static int probe_write(struct shard *s)
 {
     static const uint8_t block[IO_BLOCK];
@@ -138,7 +146,7 @@ static void probe(struct shard *s)
         d->trouble_at = reactor_now(s->r);
 }
 
-// How long it has to be free of trouble. Each return of a disk that fails again pauses producers, so that doubles.
+// How long the directory must be free of trouble. Producers pause each time a disk returns and fails again, so a relapse doubles this.
 static uint64_t probation(const struct shard *s)
 {
     struct dir_health *d = dir_of(s);
@@ -157,7 +165,7 @@ static void await_recovery(struct shard *s)
     if (s->stopping)
         return;
     d->recovered_at = reactor_now(s->r);
-    d->state = DIR_HEALTHY; // or offline, which the metadata says
+    d->state = DIR_HEALTHY; // if the directory has failed meanwhile, the metadata shows it as offline
     if (!s->env.failed)
         sl_log(SL_INFO, "shard", "log directory has recovered dir=%s after_ms=%llu", s->cfg.dir,
                (unsigned long long)(since(s, d->since) / MS));
@@ -181,7 +189,8 @@ static bool has_writes(const struct shard *s)
            s->row->manage.held || !list_empty(&s->holds[HOLD_ROOM]) || !list_empty(&s->holds[HOLD_JOURNAL]);
 }
 
-// Time in which this process stood still does not count: it did not look for completions.
+// Updates for how long writes have been outstanding without a completion. A tick adds at most twice its period, because a process that
+// was paused did not look for completions.
 static void measure(struct shard *s)
 {
     struct disk_watch *w = &s->disk;

@@ -1,13 +1,19 @@
-// The files of deleted topics give way when space is short: the oldest first, and no more than brings the free space back to the mark.
-// Above the low mark they stay if all of them together would not do that.
-// The shards of a directory take turns, so that they do not all free the same shortfall. See disk_space.h.
+// The files of a deleted topic are *kept* for a delay, so that the topic can be restored. When disk space is short, this file has them
+// deleted early; the shard's *trash* (engine/log/segment/trash.h) does the deleting. It goes by the thresholds of disk_space.h:
+//
+// - Below the keeping mark the oldest go first, and only as many as bring the free space back to that mark.
+// - Above the low mark they stay if all of them together would not reach the keeping mark.
+// - Below half the low mark, or on a full disk, all go at once.
+//
+// Except in the last case the shards of a directory take turns, so that they do not all free the same shortfall. The turn belongs to
+// the shard with the oldest deletion.
 #include "engine/shard/space/disk_space.h"
 
 #include "engine/base/time_units.h"
 #include "engine/io/space.h"
 #include "engine/shard/shard_private.h"
 
-// A measurement counts only if it is younger than the last removal.
+// After a removal the shard waits SETTLING_TICKS, so that the next measurement of the free space is younger than the removal.
 enum { SETTLING_TICKS = 3, MEASUREMENT_AGE_MS = 1000 };
 enum { RECOUNT_MS = 2000, RECOUNT_MS_PER_DIR = 20 };
 
@@ -19,7 +25,8 @@ static void report_bytes(struct shard *s)
     s->kept.reported = s->env.kept_bytes;
 }
 
-// A time that is set stays until this shard's next turn, so that the others wait until its last removal shows.
+// A time that is already published stays until this shard's next turn, so that the others wait until its last removal shows in the free
+// space.
 void kept_files_publish(struct shard *s)
 {
     struct dir_health *d = s->disk.health ? &s->disk.health->dirs[s->cfg.dir_no] : NULL;
@@ -28,8 +35,8 @@ void kept_files_publish(struct shard *s)
     report_bytes(s);
 }
 
-// The time of the newest deletion that this shard may release; negative: it is another shard's turn. Deletions of nearly the same age
-// go in one turn, or thousands of them would take hours.
+// Returns the wall-clock ms of the newest deletion whose files this shard may release, or -1 if it is another shard's turn. Deletions
+// of nearly the same age go in one turn, or thousands of them would take hours.
 static int64_t take_turn(struct shard *s)
 {
     int64_t own = trash_kept_since_ms(&s->env);
@@ -49,7 +56,7 @@ static int64_t take_turn(struct shard *s)
     return SL_MAX(others, own + (reactor_wall_ms(s->r) - own) / 4);
 }
 
-// An operator may have moved or removed directories.
+// Has the kept directories counted again from time to time, since an operator may have moved or removed some.
 static void plan_recount(struct shard *s)
 {
     uint64_t pause = (RECOUNT_MS + (uint64_t)s->env.kept_n * RECOUNT_MS_PER_DIR) * MS;
@@ -73,7 +80,7 @@ bool kept_files_tick(struct shard *s)
     if (s->kept.settling && !s->env.giving_way)
         s->kept.settling--;
     int64_t until_ms = s->kept.settling ? -1 : take_turn(s);
-    // So close to a full disk there is no time for turns.
+    // This close to a full disk there is no time to take turns.
     if (none || (measured && usable < low / 2))
         released = trash_give_way(&s->env, UINT64_MAX, INT64_MAX);
     else if (measured && usable < mark && (usable < low || usable + s->env.sched.disk->kept_bytes >= mark))

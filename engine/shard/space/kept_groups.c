@@ -1,4 +1,12 @@
-// See kept_groups.h.
+// Saves the consumer groups' offsets of a deleted topic, so that they can be restored with its files. kept_groups.h explains the
+// directory and its name.
+//
+// It picks a log directory that is online and not full, and creates the directory there under a temporary name. It writes the offsets,
+// then the note with the deletion's time and delay, syncs, and renames the directory. The shard's *trash* then owns it, and deletes it
+// after the delay.
+//
+// After a failure the offsets are not kept: a warning is logged, and the unfinished directory goes to the trash. EIO also takes the log
+// directory offline.
 #include "engine/shard/space/kept_groups.h"
 
 #include <stdio.h>
@@ -12,6 +20,7 @@
 
 enum { DIR_MODE = 0755, TOPIC_BYTES_IN_NAME = 200 };
 
+// `row`: this reactor's shards, one for each log directory.
 static struct shard *choose_shard(const struct shard_row *row)
 {
     for (uint32_t i = 0; i < row->n; i++) {
@@ -22,7 +31,7 @@ static struct shard *choose_shard(const struct shard_row *row)
     return NULL;
 }
 
-// Nothing is touched in a directory that has failed meanwhile (S8).
+// Writes one file, unless the log directory has gone offline meanwhile: nothing is written there after a disk error (S8).
 static int put(const struct shard *s, const char *dir, const char *name, const char *text, size_t n)
 {
     char path[SL_PATH_BYTES];
@@ -30,7 +39,7 @@ static int put(const struct shard *s, const char *dir, const char *name, const c
     return s->env.failed ? s->env.failed : fio_put_file(path, text, n, true);
 }
 
-// The next start removes a directory that lacks the note, so that comes last.
+// The next start removes a directory that lacks the note, so the note is written last.
 static int fill(const struct shard *s, const char *dir, const struct kept_groups *k,
                 const struct removed_file *note)
 {

@@ -1,7 +1,12 @@
-// Where a copy can share the blocks of a reused file, overwriting them needs space that was not allocated (S8). The records for those
-// blocks are acknowledged all the same, and a start after a crash has to write them. So a shard that reuses files there keeps a ballast
-// as large as all that the start can replay: its journal and its cache ring. The start frees that file with whatever else in the
-// journal's directory does not belong to the last run (store_free_space). See disk_space.h.
+// The *ballast* is a preallocated file that reserves disk space for crash recovery, on XFS with reflinks.
+//
+// A new segment may overwrite the file of a deleted one (engine/log/reuse.h). If a copy shares that file's blocks, overwriting them
+// needs new space, although S8 wants space allocated before records are accepted. The records are acknowledged from the journal all the
+// same, and a start after a crash has to write them. So before a shard reuses files there, it makes a ballast as large as all that a
+// start can replay: its journal and its cache ring (the files of write caching). The start frees the ballast (store_free_space).
+//
+// The ballast grows with the journal, and is removed when space is short and no reused segment is left. If it does not fit, a warning
+// is logged and it is tried again later; without one no file is reused. EIO takes the log directory offline.
 #include "engine/shard/space/disk_space.h"
 
 #include "engine/base/file_names.h"
@@ -28,7 +33,8 @@ static uint64_t wanted_bytes(const struct shard *s)
     return SL_ALIGN_UP(journal_files_bytes(s->journal) + s->cfg.ring.bytes, (uint64_t)IO_BLOCK);
 }
 
-// XFS wants free space for all of a range, and keeps what it got of one that did not fit.
+// XFS needs free space for the whole range, so only the new part is allocated. It keeps what it got of a range that did not fit, so
+// that is truncated again.
 static int extend(const struct shard *s, uint64_t from, uint64_t to)
 {
     char path[SL_PATH_BYTES];
@@ -44,8 +50,8 @@ static int extend(const struct shard *s, uint64_t from, uint64_t to)
     return rc ? rc : fio_sync_dir(s->cfg.journal.dir);
 }
 
-// A ballast must not make the disk short of space. Other shards may be taking theirs: what they have finished by the time that this one
-// counts them shows in the measurement, which therefore comes second.
+// A ballast must not make the disk short of space. Other shards may be allocating theirs, which ballast_coming counts. It is read
+// before the free space, so that a ballast that is finished in between is not missed by both.
 static int extend_if_fits(const struct shard *s, uint64_t from, uint64_t to)
 {
     struct disk *d = s->env.sched.disk;
@@ -58,7 +64,7 @@ static int extend_if_fits(const struct shard *s, uint64_t from, uint64_t to)
     return rc;
 }
 
-// Holds ballast_lock.
+// The caller holds ballast_lock.
 static int grow(struct shard *s)
 {
     uint64_t has = s->env.reuse.ballast;
@@ -116,7 +122,8 @@ void reuse_ballast_tick(struct shard *s, bool gives_way)
         return;
     if (gives_way) {
         e->ballast = 0;
-        // Its space would make the disk ample again, and each new shortage puts kept topics at risk.
+        // No new ballast for sluice.segment.reuse.ms. The freed space ends the shortage, a new ballast could begin the next, and each
+        // shortage may delete the kept files of deleted topics.
         s->reused.grow_at = reactor_now(s->r) + e->cfg.ns;
         shard_spawn(s, remove_fiber, s);
     } else if (e->ballast < wanted_bytes(s) && reactor_now(s->r) >= s->reused.grow_at) {

@@ -1,5 +1,10 @@
-// Files that wait for reuse, and the old bytes of reused ones, go at their deadline, and first of all when space is short.
-// See disk_space.h and engine/log/reuse.h.
+// With sluice.segment.reuse.bytes, the files of expired segments wait to be overwritten by new segments (engine/log/reuse.h). Until
+// then they hold deleted records, and so does the rest of a reused file: its *old bytes*. This file removes both at their deadline, or
+// at once when disk space is short, before any file of a deleted topic has to go.
+//
+// reused_files_tick runs twice a second. It hands expired waiting files to the shard's trash, and starts one fiber that removes the old
+// bytes from segments, and another for stray directories. It also sizes the ballast, which reserves space for reuse (reuse_ballast.c).
+// If a segment's old bytes cannot be removed yet, a warning is logged.
 #include "engine/shard/space/disk_space.h"
 
 #include "engine/base/time_units.h"
@@ -26,6 +31,7 @@ uint64_t reused_files_freed(const struct shard *s)
     return reactor_now(s->r) - since < 2 * SECOND ? s->reused.could_free : 0;
 }
 
+// Updates this shard's part of the disk's total of old bytes and ballast.
 static void count_old_bytes(struct shard *s)
 {
     uint64_t bytes = s->env.reuse.ballast;
@@ -79,8 +85,8 @@ void reused_files_tick(struct shard *s)
     struct disk *d = s->env.sched.disk;
     reuse_ballast_tick(s, e->short_since != UINT64_MAX && !has_reused_segments(s));
     count_old_bytes(s);
-    uint64_t before =
-        e->short_since == UINT64_MAX ? 0 : s->reused.could_free; // another shard may have begun to free it
+    // During a shortage the highest total is kept, because another shard may already have begun to free its part.
+    uint64_t before = e->short_since == UINT64_MAX ? 0 : s->reused.could_free;
     s->reused.could_free = SL_MAX(before, d->reuse_bytes + d->reused_bytes);
     reuse_expire_files(&s->env);
     if (e->cfg.bytes) // a roll puts files back into the trash too
