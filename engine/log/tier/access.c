@@ -1,4 +1,9 @@
-// Tiering accesses the log and the store through these functions.
+// Helpers by which tiered storage reaches the local log and the remote store: locking a log, writing small files on a full disk, the
+// broker's rate limit, and reading a range or the footer of an object. tier_private.h has their contracts.
+//
+// A log may be closed or truncated whenever a fiber waits, so the helpers check it again after each wait. On a full disk a write is tried
+// once more with space from the directory's ballast file. A corrupt object is counted, logged at most once a minute for each partition,
+// and returned as -EBADMSG. A missing object is left to the caller, because it may just have expired.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
@@ -26,13 +31,14 @@ void tier_unlock(struct log *l)
     gate_leave(&l->gate);
 }
 
-// For sluice.tier and meta.properties, and the blocks that a file system needs beside them.
+// The bytes to borrow for sluice.tier and meta.properties, and for the blocks that a file system needs beside them.
 enum { SMALL_FILES_BYTES = 4 * TIER_FILE_BYTES };
 
 int tier_write_state(struct log *l, struct tier_file next)
 {
     int rc = tier_state_write(l, next);
-    // The files of many partitions must leave enough for the one write that lets segments go.
+    // Only a write with `remote` set, which lets segments go, may use all of the ballast. The files of many other partitions must leave
+    // enough for that write.
     if (rc == -ENOSPC && !SL_CANARY(TIER_NO_BALLAST) &&
         store_borrow_ballast(l->env->store, SMALL_FILES_BYTES, next.remote)) {
         rc = tier_state_write(l, next);
@@ -66,6 +72,8 @@ void tier_object_key(const struct tier *t, const struct tier_object *o, char out
     snprintf(out, BUCKET_KEY_MAX, "%s%s", tier_prefix(t), name);
 }
 
+// All shards share paid_until: the time at which the bytes so far are paid for at the configured rate. A caller moves that time on by the
+// cost of its own bytes, and waits until the earlier bytes are paid for.
 void tier_pace(struct tier *t, enum tier_direction d, uint64_t bytes)
 {
     struct tier_env *env = t->env;
@@ -78,7 +86,8 @@ void tier_pace(struct tier *t, enum tier_direction d, uint64_t bytes)
     while (!atomic_compare_exchange_weak(&env->host->paid_until[d], &paid, turn + cost));
     while (reactor_now(env->r) < turn && tier_alive(t) && env->host->rate(env->r, d) == rate)
         fiber_cond_wait(&env->logs->changed, SL_MIN(turn, reactor_now(env->r) + 100 * MS));
-    if (env->host->rate(env->r, d) != rate) // what is owed at a rate that was too low is forgiven
+    // A change of the rate forgives the backlog, which a rate that was too low may have made very long.
+    if (env->host->rate(env->r, d) != rate)
         env->host->paid_until[d] = 0;
 }
 

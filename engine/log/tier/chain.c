@@ -1,3 +1,6 @@
+// Searches a partition's listed objects, which are sorted by END, for those that one replica may use. An object *fits* if the replica's
+// log has the object's leader epoch at the object's last offset. Each search finds its starting point by bisection, and walks on from
+// there, because objects may overlap. chain.h has the contracts.
 #include "engine/log/tier/chain.h"
 
 #include "engine/base/canary.h"
@@ -36,6 +39,8 @@ int64_t chain_end(const struct chain *c, int64_t from, int64_t limit)
     return from;
 }
 
+// A mark, the object that announces an expiry, covers only epochs up to its own. After an unclean election a later epoch may have used
+// the offsets below the mark again, and those records stay.
 int64_t chain_expired(const struct epoch_cache *epochs, const struct tier_mark *m)
 {
     for (uint32_t i = 0; i < epochs->count && !SL_CANARY(TIER_MARK_NO_EPOCH); i++)

@@ -1,27 +1,32 @@
-// This file compares objects with the local log (T21). A cluster that is restored from a backup repeats leader
-// epochs and offsets, so an object of the lost run can fit by its name and hold other records.
+// Compares an object in the remote store with the local log (T21). A cluster that is restored from a backup repeats leader epochs and
+// offsets. So an object from before the restore can match the log by its name, and hold other records.
 //
-// The CRC of a block in the footer usually shows that it is equal. Otherwise the block is downloaded.
+// The object's footer is fetched, and its blocks are compared from the last one backwards. For each block the same range is read from the
+// local log. Usually those bytes match the block's CRC in the footer, and nothing more is downloaded. Otherwise the block is downloaded,
+// and differ.h compares the two batch by batch.
+//
+// Corrupt local bytes count as no difference. A corrupt block or a failed read is returned as an error, and a truncation of the log as
+// -ECANCELED. Each local read is made inside the log's gate, which makes a truncation or a deletion wait for it.
 #include "engine/log/tier/differ.h"
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
 
-// Local bytes from the beginning of a batch on.
+// A copy of local bytes, from the beginning of a batch on. It may span segments.
 struct excerpt {
     struct tier *t;
-    uint32_t cuts;
+    uint32_t cuts; // the log's count of truncations when the comparison began
     uint8_t *p;
-    uint32_t n, cap;
-    int64_t log_end; // if they reach it; otherwise -1
-    // Where they continue.
+    uint32_t n, cap; // the bytes that were read to `p`, and that are to be read
+    int64_t log_end; // the log end offset if the bytes reach the end of the log; otherwise -1
+    // The segment, its file, and the byte position at which reading continues.
     int64_t segment_base;
     uint64_t file_id;
     uint32_t position;
 };
 
 // ---- the local log ------------------------------------------------------------------------------------------------------------
-// The excerpt is to hold `bytes` from the batch with `offset` on, or that whole batch, and one more header.
+// Finds the batch with `offset`, and allocates the excerpt: `bytes`, or that whole batch if it is larger, and one more batch header.
 static int begin_excerpt(struct excerpt *x, int64_t offset, uint32_t bytes)
 {
     struct batch_info first = {0};
@@ -49,6 +54,7 @@ static int begin_excerpt(struct excerpt *x, int64_t offset, uint32_t bytes)
     return x->p ? 0 : -ENOMEM;
 }
 
+// Appends at most `most` bytes, and moves on to the next segment if need be. Sets log_end if no bytes are left.
 static int extend_excerpt(struct excerpt *x, uint32_t most)
 {
     uint32_t at = 0;
@@ -77,6 +83,7 @@ static int extend_excerpt(struct excerpt *x, uint32_t most)
     return rc;
 }
 
+// Fills the excerpt in pieces, each when the I/O scheduler allows it.
 static int read_excerpt(struct excerpt *x, int64_t offset, uint32_t bytes)
 {
     struct iosched *sched = &x->t->env->logs->sched;
@@ -97,6 +104,7 @@ static void yield_if_due(void)
         fiber_yield();
 }
 
+// Downloads block `i`, and compares it with the excerpt. Returns 1 if the records differ, 0, or -errno.
 static int compare_download(const struct excerpt *x, const struct tier_object *o, const struct tier_footer *f,
                             uint32_t i)
 {
@@ -117,7 +125,7 @@ static int compare_block(struct tier *t, uint32_t cuts, const struct tier_object
     struct excerpt x = {.t = t, .cuts = cuts, .log_end = -1};
     uint32_t bytes = tier_block_end_position(f, i) - f->blocks[i].position;
     int rc = read_excerpt(&x, f->blocks[i].offset, bytes);
-    if (rc == -EBADMSG) // the object is the better copy
+    if (rc == -EBADMSG) // the local segment is corrupt, so the object is the better copy
         rc = 0;
     else if (rc)
         rc = tier_failed(t, rc, "reading a local segment", NULL);

@@ -1,5 +1,8 @@
-// Delayed uploads (KIP-1241): a closed segment waits until it is remote.copy.lag.ms old, or remote.copy.lag.bytes follow it.
-// Finding a segment's age may read its index, so the leader decides once in a round.
+// Delayed uploads (KIP-1241): a closed segment is uploaded only when it is remote.copy.lag.ms old, or remote.copy.lag.bytes follow it. A
+// lag of 0 in either setting turns the delay off.
+//
+// Finding a segment's age may read its index. So the leader decides once in each task interval, in tier_check_delay, and stores the
+// offset up to which segments have waited long enough. upload.c only reads that offset, through tier_delayed_from.
 #include "engine/log/tier/tier_private.h"
 
 static bool delays(const struct log_config *c)
@@ -7,7 +10,8 @@ static bool delays(const struct log_config *c)
     return c->copy_lag_ms && c->copy_lag_bytes && !SL_CANARY(TIER_DELAY_IGNORED);
 }
 
-// A segment whose age is unknown, or whose newest record lies in the future, does not hold up those after it.
+// Whether the segment is due for upload. One whose age is unknown, or whose newest record lies in the future, is due at once, so that it
+// does not hold up the segments after it.
 static bool has_waited(const struct log *l, struct segment *s, uint64_t bytes_after)
 {
     int64_t newest, now = reactor_wall_ms(l->env->r), lag_ms = l->cfg.copy_lag_ms;

@@ -1,4 +1,9 @@
-// See differ.h.
+// Compares local batches with a block of a remote object, to find out whether the two are of different histories (differ.h).
+//
+// batches_differ walks both sequences in the order of their offsets, and compares each pair of batches that share an offset. Equal base
+// offsets and CRCs mean equal batches. Otherwise the header fields that a producer sets are compared, and then the CRCs of the
+// decompressed records. A batch that is corrupt, compacted or converted proves nothing and is passed over. The walk ends at the first
+// batch that cannot be parsed.
 #include "engine/log/tier/differ.h"
 
 #include "engine/base/crc32c.h"
@@ -10,7 +15,8 @@
 
 enum { DECOMPRESSED_MAX = 1 << 30 };
 
-// Compaction removes records and sets the delete horizon at other times on each replica. Followers convert old messages.
+// Whether the batch is still as its producer wrote it. Other batches may differ between healthy replicas: compaction removes records and
+// sets the delete horizon at different times on each, and followers convert old messages.
 static bool is_as_produced(const struct batch_info *b)
 {
     return b->magic == BATCH_MAGIC_V2 && b->leader_epoch >= 0 &&
@@ -18,7 +24,8 @@ static bool is_as_produced(const struct batch_info *b)
            !(b->attributes & BATCH_ATTR_DELETE_HORIZON);
 }
 
-// The CRC of its records after decompression, or -errno. Compaction may have given a batch the topic's codec.
+// Returns the CRC of the batch's records after decompression, or -errno. The compressed bytes cannot be compared, because compaction may
+// have given a batch the topic's codec.
 static int64_t crc_of_records(const uint8_t *batch, const struct batch_info *b, void (*breathe)(void))
 {
     struct decompress_ctx ctx = {0};
@@ -39,7 +46,7 @@ static int64_t crc_of_records(const uint8_t *batch, const struct batch_info *b, 
     return n ? n : (int64_t)crc;
 }
 
-// Of two batches that share an offset. 0, 1 or -ENOMEM.
+// Compares the local batch at `p` with the remote batch at `q`, which share an offset. Returns 1 if they differ, 0, or -ENOMEM.
 static int compare_batches(const uint8_t *p, const struct batch_info *a, const uint8_t *q,
                            const struct batch_info *b, void (*breathe)(void))
 {
@@ -54,7 +61,7 @@ static int compare_batches(const uint8_t *p, const struct batch_info *a, const u
     return ours == -ENOMEM || theirs == -ENOMEM ? -ENOMEM : ours != theirs;
 }
 
-// No CRC covers a base offset. A batch is known to have its own if the next one continues it.
+// Whether a local batch's base offset can be trusted. No CRC covers that field, so the next batch, or the log end, must continue it.
 static bool is_in_place(const struct local_batches *x, uint32_t position, const struct batch_info *b)
 {
     struct batch_info next = {.base_offset = position + b->size == x->n ? x->log_end : -1};

@@ -1,7 +1,15 @@
-// This file downloads remote records into memory. A chunk is made for an offset, and its fiber finds the
-// object and the blocks, waits for memory, and makes one GET. Chunks take three quarters of the shard's
-// memory for remote reads, in the order of their arrival; one that was served to its end gives way at once,
-// and any other after UNUSED_MS, or after PAUSED_MS without its reader while others wait.
+// A shard's cache of downloaded remote records. Its unit is the *chunk*: consecutive blocks of one object, which one GET fetches.
+//
+// A read that misses makes a chunk for its offset, and returns without waiting. The chunk's fiber finds the object and the blocks
+// (index.c), waits for memory, makes the GET, checks the blocks' CRCs, and wakes the waiting fetches. For a sequential reader further
+// chunks are read ahead.
+//
+// Chunks may take three quarters of the shard's memory for remote reads, and get it in the order of their arrival. A chunk that was read
+// to its end gives way as soon as its memory is needed. While others wait, an unfinished chunk gives way UNUSED_MS after its download, or
+// PAUSED_MS after its last use. An idle chunk is dropped after UNUSED_MS without use.
+//
+// If the object is missing or corrupt, the fiber lists the partition again and makes a second attempt. A chunk that has failed stays in
+// the cache without its memory, so that fetches get the error. It is dropped FAILED_MS after that, and the next read tries again.
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/bytes.h"
@@ -12,12 +20,13 @@
 enum {
     UNUSED_MS = 10000,
     PAUSED_MS = 500,
-    INDEX_UNUSED_MS = 60000,
-    FAILED_MS = 1000, // after which a download is tried again
-    AGING_MS = 250,
-    GET_MAX = 4 << 20, // from 8 MiB jemalloc returns memory at once, and each GET would fault it in again
-    AHEAD_MAX = 64 << 20,
-    CHUNKS_MAX = 256, // of a log
+    INDEX_UNUSED_MS = 60000, // a block index that is unused for so long is dropped
+    FAILED_MS = 1000,        // a failed download is tried again so long after its error was reported
+    AGING_MS = 250,          // the interval of the timer that drops unused chunks and indexes
+    // The bytes of one GET at most. From 8 MiB on jemalloc returns memory at once, and each GET would fault it in again.
+    GET_MAX = 4 << 20,
+    AHEAD_MAX = 64 << 20, // bytes that are read ahead for one reader at most
+    CHUNKS_MAX = 256,     // for each log
 };
 
 // ---- memory -------------------------------------------------------------------------------------------------------------------
@@ -26,6 +35,7 @@ static uint64_t memory_of(const struct tier_env *env)
     return env->host->memory_bytes / 4 * 3;
 }
 
+// Removes the chunk from the cache. Its memory is freed when its fiber and all responses have released it.
 static void drop(struct chunk *c)
 {
     struct tier *t = c->t;
@@ -40,7 +50,8 @@ static void drop(struct chunk *c)
     extent_unref(&c->ext);
 }
 
-// Whether `bytes` more fit within `limit`, if need be without chunks that have been served, or have kept others waiting for long.
+// Drops chunks that were served, or that have kept others waiting for long, until `bytes` more fit within `limit`. Returns whether they
+// fit. An empty cache takes a chunk of any size.
 static bool make_room(struct tier_env *env, uint64_t bytes, uint64_t limit)
 {
     list_foreach_safe(n, &env->chunks)
@@ -56,6 +67,7 @@ static bool make_room(struct tier_env *env, uint64_t bytes, uint64_t limit)
     return env->chunk_bytes + bytes <= limit || !env->chunk_bytes;
 }
 
+// Grants memory to the waiting chunks, in the order of their arrival, and wakes their fibers.
 static void admit(struct tier_env *env)
 {
     struct list_node *n;
@@ -72,7 +84,8 @@ static void admit(struct tier_env *env)
     }
 }
 
-static void give_back(struct chunk *c)
+// Frees the chunk's bytes and its index, and returns its memory to the budget.
+static void free_memory(struct chunk *c)
 {
     if (c->admitted) {
         c->env->chunk_bytes -= c->index.bytes;
@@ -84,11 +97,11 @@ static void give_back(struct chunk *c)
     tier_footer_free(&c->index);
 }
 
-// Lists of chunks may be being walked: those that wait are admitted by the next turn's work.
+// Called when the chunk's last reference goes. A caller may be walking the lists of chunks, so waiting chunks are admitted later.
 static void release(struct extent *e)
 {
     struct chunk *c = SL_CONTAINER_OF(e, struct chunk, ext);
-    give_back(c);
+    free_memory(c);
     if (!list_empty(&c->env->starved))
         ready_push(c->env->r, &c->env->admission);
     free(c);
@@ -99,7 +112,8 @@ static void admit_later(struct ready *w)
     admit(SL_CONTAINER_OF(w, struct tier_env, admission));
 }
 
-// A fetch that waits for a chunk which goes has to ask again.
+// The timer that drops unused chunks and indexes. A chunk whose fiber is at work stays, unless it only waits for memory. Fetches that
+// wait for a dropped chunk are woken, so that they ask again.
 static void age(struct timer *timer)
 {
     struct tier_env *env = SL_CONTAINER_OF(timer, struct tier_env, aging);
@@ -139,7 +153,8 @@ static struct chunk *find_chunk(struct tier *t, int64_t offset, const struct chu
     return found;
 }
 
-// Copies what the chunk needs of its object's index. Returns its position in the object.
+// Chooses the chunk's blocks, up to c->want bytes, and copies their part of the object's index, with the aborted transactions that
+// overlap them. Returns the byte position of the first block in the object.
 static uint32_t take_blocks(struct chunk *c, const struct tier_footer *f)
 {
     uint32_t first = tier_block_for(f, c->first), last = first, pos = f->blocks[first].position;
@@ -188,7 +203,8 @@ static int check_blocks(struct tier *t, const struct chunk *c, const struct tier
     return 0;
 }
 
-// -EALREADY: another chunk has come to hold the offset.
+// One attempt to download the chunk. Returns -EALREADY if another chunk holds the offset by now, -ERANGE if the offset is no longer
+// remote, or else 0 or -errno.
 static int load(struct tier *t, struct chunk *c, int64_t offset, bool relist)
 {
     struct tier_object o;
@@ -219,7 +235,7 @@ static int load(struct tier *t, struct chunk *c, int64_t offset, bool relist)
     return rc ? rc : check_blocks(t, c, &o);
 }
 
-// A missing or damaged object is not believed before a new listing: it may have expired meanwhile (T9).
+// A missing or corrupt object counts as an error only after a new listing, because it may have expired meanwhile (T9).
 static void chunk_fiber(void *arg)
 {
     struct chunk *c = arg;
@@ -228,14 +244,14 @@ static void chunk_fiber(void *arg)
     c->fiber = fiber_current();
     int rc = c->t && tier_alive(t) ? load(t, c, offset, false) : -ECANCELED;
     if ((rc == -ENOENT || rc == -EBADMSG) && c->t && tier_alive(t)) {
-        give_back(c);
+        free_memory(c);
         rc = load(t, c, offset, true);
     }
     c->fiber = NULL;
     c->state = rc ? CHUNK_FAILED : CHUNK_READY;
     c->ready_at = c->used_at = reactor_now(t->env->r);
     if (rc) {
-        give_back(c);
+        free_memory(c);
         c->first = offset;
         c->end = offset + 1;
         admit(t->env);
@@ -250,6 +266,7 @@ static void chunk_fiber(void *arg)
     tier_unref(t);
 }
 
+// Makes a chunk for `offset`, and starts its fiber. Returns NULL if the shard or the log has too many, or the log is closed.
 static struct chunk *begin(struct tier *t, int64_t offset)
 {
     struct tier_env *env = t->env;
@@ -308,17 +325,21 @@ void download_used(struct chunk *c, bool to_end)
 }
 
 // ---- reading ahead ------------------------------------------------------------------------------------------------------------
+// The read-ahead is four times what the reader has had in sequence, within AHEAD_MAX and the log's share of the memory.
 void download_reader_at(struct chunk *c)
 {
     const struct tier_env *env = c->env;
     uint64_t share = memory_of(env) / 4 * 3 / SL_MAX(env->readers, 1u), had = c->run + c->index.bytes;
     if (!c->t)
         return;
-    if (c->run || c->served) // else it may be a single look
+    if (c->run || c->served) // otherwise this may be a single fetch, which needs no read-ahead
         c->ahead = SL_MIN(SL_MIN(4 * had, (uint64_t)AHEAD_MAX), share);
     read_ahead(c);
 }
 
+// Walks the chunks that follow `c`, within c->ahead bytes and below the first local offset, and begins the first one that is missing.
+// That chunk's fiber continues from there once it knows its own end. Read-ahead leaves a quarter of the memory free, and begins nothing
+// while a chunk waits for memory.
 static void read_ahead(struct chunk *c)
 {
     struct tier *t = c->t;

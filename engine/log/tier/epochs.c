@@ -1,5 +1,12 @@
-// The leader epochs of a tiered log name its objects and decide which of them fit (T4), but leader-epoch-checkpoint has no checksum, and
-// is out of date if the journal was given up. Local batches and footers have copies of them (T19).
+// Detects and corrects wrong leader epochs of a tiered log. The epochs are part of its objects' names, and an object *fits*, and is used,
+// only if the log has the same epoch at the object's last offset (T4). But leader-epoch-checkpoint has no checksum, and is out of date if
+// the journal was discarded. An object that should fit and does not is the usual sign.
+//
+// There are two other copies of the epochs (T19). For the local records, tier_check_epochs reads all batch headers. For the records that
+// are only remote, start.c passes the epochs of an object's footer to tier_replace_epochs. A correction is logged as a warning.
+//
+// If the epochs in the batches fall, or are ahead of the log's leader epoch, the log's epochs stay as they are. A corrupt batch is
+// reported to the shard for repair.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
@@ -19,7 +26,7 @@ bool tier_doubts_epochs(const struct tier *t)
     return !SL_CANARY(TIER_STALE_EPOCHS) && tier_has_misfits(t, log_start_offset(t->log), t->log->log_start);
 }
 
-// Appends what `src` says of [from, upto).
+// Appends to `dst` the epochs that `src` has for the offsets [from, upto).
 static int copy_range(struct epoch_cache *dst, const struct epoch_cache *src, int64_t from, int64_t upto)
 {
     int rc = 0;
@@ -29,7 +36,8 @@ static int copy_range(struct epoch_cache *dst, const struct epoch_cache *src, in
     return SL_MIN(rc, 0);
 }
 
-// `truth` takes the place of the log's epochs in [from, upto). Behind that, an epoch lower than its last one is wrong too.
+// Replaces the log's epochs in [from, upto) by those of `truth`. After `upto` the log keeps only the epochs that are higher than all
+// before them, since epochs never fall.
 static int splice_epochs(struct tier *t, const struct epoch_cache *truth, int64_t from, int64_t upto)
 {
     struct log *l = t->log;
@@ -65,11 +73,12 @@ int tier_replace_epochs(struct tier *t, const struct epoch_cache *footer)
 }
 
 // ---- from the local batches ---------------------------------------------------------------------------------------------------
+// The state of a scan over the local batch headers.
 struct reading {
-    struct epoch_cache epochs;
-    int64_t next, end;
-    bool plausible; // the epochs never fall, and none is ahead of the log's
-    int32_t ahead;  // the one that is; INT32_MAX: none
+    struct epoch_cache epochs; // those found so far
+    int64_t next, end; // the offset after the last batch read, and the durable end, where the scan stops
+    bool plausible;    // the epochs never fall, and none is above the log's leader epoch
+    int32_t ahead;     // an epoch that was found above the log's leader epoch; INT32_MAX: none
 };
 
 static int read_segment(const struct tier *t, struct segment *s, struct reading *x)
@@ -115,7 +124,8 @@ static int check_locked(struct tier *t)
     return rc;
 }
 
-// Until it has a role, a log may know its leader epoch only from the file that is in doubt.
+// Until a log has a role, it may know its leader epoch only from the file that is in doubt. So a check that has met a batch of a higher
+// epoch counts only until the log reaches that epoch.
 bool tier_batches_checked(const struct tier *t)
 {
     return t->epochs_checked && (t->log->leader_epoch < t->recheck_epoch || SL_CANARY(TIER_CHECKED_ONCE));

@@ -1,5 +1,15 @@
-// Retention of a tiered log has two parts: what the leader lets expire (T6), and what each replica removes
-// from its own disk (T3).
+// Retention of a tiered log. The *log start* is the first offset that clients see, and the *local start* the first on this disk.
+//
+// Expiry (retention.ms and retention.bytes) moves the log start, and only the leader decides it (T6). tier_decide runs once in each
+// *round*, the shard's periodic check of its logs, and computes the new log start from the listed objects and the local segments. work.c
+// applies the result, and sweep.c deletes the objects. Expiry needs no request to the store, so it goes on during an outage.
+//
+// Local retention (local.retention.*) moves the local start, and each replica does that for itself (T3). tier_decide notes that segments
+// are due. tier_trim then lists the store, and removes segments only as far as objects *fit*, which means that their leader epochs are
+// this log's, and follow each other without a gap. In a cluster each object is first compared with the log (trust.c).
+//
+// The segments stay if the listing fails, if the store has another history of the partition, or if a replica's broker has no tiered
+// storage. This file also rolls an idle active segment so that it can be uploaded, and updates the gauges.
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/time_units.h"
@@ -8,7 +18,8 @@
 #include <errno.h>
 
 // ---- sizes --------------------------------------------------------------------------------------------------------------------
-// Of the fitting objects in [from, upto). One that overlaps its predecessor, or the range's end, counts as empty.
+// Returns the bytes of the fitting objects that end in (from, upto]. An object that overlaps its predecessor counts as empty, so that no
+// offset counts twice.
 static uint64_t bytes_between(const struct tier *t, int64_t from, int64_t upto)
 {
     struct chain c = tier_chain(t);
@@ -31,7 +42,7 @@ static int64_t segment_end(const struct log *l, uint32_t i)
     return i + 1 < l->segments_n ? l->segments[i + 1]->base_offset : l->appended.offset;
 }
 
-// Of the segments that begin at `from` or behind it, up to the one before `n`.
+// Returns the durable bytes of those among the first `n` segments that begin at or after offset `from`.
 static uint64_t local_bytes(const struct log *l, int64_t from, uint32_t n)
 {
     uint64_t bytes = 0;
@@ -65,14 +76,15 @@ void tier_measure(struct tier *t)
 }
 
 // ---- expiry -------------------------------------------------------------------------------------------------------------------
-// Where the first `n` segments end, but for the active one.
+// Returns the offset at which the first `n` segments end, leaving out the active one; 0 if that leaves none.
 static int64_t boundary(const struct log *l, uint32_t n)
 {
     n = SL_MIN(n, l->segments_n ? l->segments_n - 1 : 0);
     return n ? l->segments[n]->base_offset : 0;
 }
 
-// Objects go while what follows them is retention.bytes or more, and then while they are too old.
+// Returns the log start after the expiry of records that are only remote. Objects expire while retention.bytes or more follow them, and
+// then while they are older than retention.ms.
 static int64_t expire_remote(const struct tier *t, int64_t start)
 {
     const struct log *l = t->log;
@@ -101,8 +113,9 @@ static int64_t expire_remote(const struct tier *t, int64_t start)
     return start;
 }
 
-// Switching tiering off deletes what is only remote. With uploads disabled it is the last step of a recall instead, and a replica that
-// was missed must not take the records from anyone (T18).
+// Switching tiering off normally deletes the records that are only remote. With uploads disabled it is instead the last step of a recall
+// (`sluice tier recall`, which downloads those records). Then it deletes nothing, because a replica that the recall has missed would
+// expire the records for all replicas (T18).
 static bool ends_recall(const struct log *l)
 {
     return !l->cfg.tiered && l->cfg.copy_disabled && !SL_CANARY(TIER_OFF_UNASKED);
@@ -123,7 +136,8 @@ static void remind_of_recall(struct tier *t)
         (long long)log_start_offset(l), (long long)l->log_start - 1, t->name);
 }
 
-// Holds life_lock.
+// The caller holds life_lock. Sets *start to the log start that retention asks for. Local segments expire by age only when all remote
+// records before them have expired.
 static int decide_expiry(struct tier *t, int64_t *start)
 {
     struct log *l = t->log;
@@ -144,13 +158,14 @@ static int decide_expiry(struct tier *t, int64_t *start)
 }
 
 // ---- local retention ----------------------------------------------------------------------------------------------------------
+// Whether local retention applies to the log.
 static bool trims(const struct tier *t)
 {
     const struct log_config *c = &t->log->cfg;
     return t->env->port && c->tiered && !c->copy_disabled;
 }
 
-// Holds life_lock. *n: the segments that need not stay on the disk.
+// The caller holds life_lock. Sets *n to the number of segments, from the oldest on, that need not stay on the disk.
 static int count_unwanted(struct tier *t, uint32_t *n)
 {
     const struct log_config *c = &t->log->cfg;
@@ -160,16 +175,16 @@ static int count_unwanted(struct tier *t, uint32_t *n)
             .ms = c->local_retention_ms, .bytes = c->local_retention_bytes, .local = true};
     *n = 0;
     int rc = c->deletes || trims(t) ? log_count_expired(t->log, &rule, n) : 0;
-    // The store's copy replaces a segment that cannot be repaired. A follower learns what is uploaded only when it trims, and
-    // the object with the damaged records may end in its next segment.
+    // A corrupt segment that cannot be repaired goes early, since the store's copy replaces it. A follower learns what is uploaded only
+    // in tier_trim, and the object with the corrupt records may end in its next segment, so it counts that one too.
     for (uint32_t i = 0; trims(t) && i + 1 < t->log->segments_n; i++)
         if (t->log->segments[i]->damage.no_copy && (!t->leads || segment_end(t->log, i) <= tier_end(t)))
             *n = SL_MAX(*n, i + 1 + !t->leads);
     return rc;
 }
 
-// Whether records in the active segment have waited segment.ms for their upload. Their own timestamps do not say that, so the wait
-// counts from the round that first saw them, or after a start from the file's last write.
+// Whether records in the active segment have waited segment.ms for their upload. Their own timestamps do not say that, so the wait counts
+// from the round that first saw them, or after a restart from the file's last write.
 static bool is_overdue(struct tier *t)
 {
     struct log *l = t->log;
@@ -186,7 +201,8 @@ static bool is_overdue(struct tier *t)
            reactor_wall_ms(t->env->r) - t->filling_since_ms >= l->cfg.segment_ms - s->jitter_ms;
 }
 
-// For retention, as Kafka, only once all before it is uploaded or expired: a store that is away does not make many small segments.
+// Rolls the active segment if it is overdue, or if retention lets all `n` segments go. As in Kafka, retention rolls only once all earlier
+// records are uploaded or expired, so that an outage of the store does not make many small segments.
 static int roll_if_due(struct tier *t, uint32_t n)
 {
     struct log *l = t->log;
@@ -197,14 +213,16 @@ static int roll_if_due(struct tier *t, uint32_t n)
     return rc == -ENOSPC || rc == -EAGAIN ? 0 : rc;
 }
 
-// A repair may hold the lock for hours, and a round takes the shard's logs in turn. Other holders are not worth the loss of a round.
+// Whether to skip the log in this round. A repair may hold life_lock for hours, and the round would keep the shard's other logs waiting.
+// Other holders of the lock are waited for.
 static bool is_held_for_long(const struct log *l)
 {
     return l->life_lock.held && (l->cfg.compacted || log_doubted_segment(l, -1));
 }
 
-// A follower that has rolled elsewhere than its leader waits for an object until the leader's next roll, which may be days away. So
-// while the same segments wait, it lists at doubling intervals.
+// Whether tier_trim should run, and list the store, for the segments below `end`. A follower that has rolled at another offset than its
+// leader waits for an object until the leader's next roll, which may be days away. So while the same segments wait, a follower lists at
+// doubling intervals, unless its disk is short of space.
 static bool is_trim_due(struct tier *t, int64_t end)
 {
     enum { MOST_ROUNDS = 32 };
@@ -251,7 +269,8 @@ static bool is_unrepairable_below(const struct log *l, int64_t offset)
     return false;
 }
 
-// Holds life_lock, after a listing. *waits: more could go once the next object has been compared.
+// Removes the local segments that may go. The caller holds life_lock, and has just listed the store. Sets *waits if more segments could
+// go once the next object has been compared with the log.
 static int trim_locked(struct tier *t, bool *waits)
 {
     struct log *l = t->log;
@@ -260,8 +279,8 @@ static int trim_locked(struct tier *t, bool *waits)
     int rc = trims(t) ? count_unwanted(t, &n) : 0;
     if (rc || t->halted || l->tier->unknown || !t->env->host->facts(t->env->r, l, &now, NULL))
         return rc;
-    if (!l->tier->file.remote &&
-        l->floor > l->log_start) // that fence moves the log start, and would not afterwards
+    // A move of the log start is still on its way through the journal. Once `remote` is set, it would move only the local start.
+    if (!l->tier->file.remote && l->floor > l->log_start)
         return 0;
     struct chain c = tier_chain(t);
     int64_t from = log_local_start(l),
@@ -269,6 +288,7 @@ static int trim_locked(struct tier *t, bool *waits)
     int64_t to = SL_CANARY(TIER_DROP_UNLISTED) ? limit : chain_end(&c, from, limit);
     if (SL_CANARY(TIER_DROP_INSIDE) && chain_end(&c, from, INT64_MAX) > limit)
         to = limit;
+    // The store must also have the object before the local start. Otherwise it may be another store than the one used so far (T3).
     if (to <= from ||
         (from > log_start_offset(l) && !chain_find(&c, from - 1) && !SL_CANARY(TIER_OTHER_STORE)))
         return 0;
@@ -285,7 +305,8 @@ static int trim_locked(struct tier *t, bool *waits)
     next.log_start = log_start_offset(l);
     next.remote = true;
     rc = log_ensure_snapshot(l, log_segment_for(l, to, NULL)->base_offset);
-    // Removing segments is what makes space, or ends the damage. Only a truncation would miss the snapshot.
+    // Go on without the producer snapshot if removing segments is what frees the disk, or ends the corruption. Only a truncation would
+    // miss the snapshot.
     if (rc == -ENOSPC || (rc == -EBADMSG && is_unrepairable_below(l, to)))
         rc = 0;
     if (!rc && (!l->tier->file.remote || !l->tier->has_file))
@@ -298,7 +319,7 @@ int tier_trim(struct tier *t)
     struct log *l = t->log;
     uint32_t cuts = tier_cuts(t);
     int64_t from = log_local_start(l);
-    // Without the epoch before the local start no object fits there, and only a whole listing restores it.
+    // Without the epoch before the local start no object fits there, and only a full listing restores that epoch.
     bool whole = from > log_start_offset(l) && epoch_cache_for_offset(&l->epochs, from - 1) < 0;
     int rc = tier_list(t, whole ? 0 : from);
     if (!rc && tier_has_misfits(t, from, l->visible.offset))

@@ -1,12 +1,19 @@
-// This file tells the broker when a log finds another history in the store, and when that is gone (T23, tier_holds.h).
+// Keeps a broker that may be a copy of another one from deleting the original's objects in the remote store (T23). A *hold*
+// (engine/log/tier_holds.h) names a partition of which the store has another history. While one exists, the broker deletes no object of
+// any topic.
+//
+// tier_update_hold adds the log's hold when trust.c has found another history, and removes it when the store shows only the log's own.
+// After a broker's start, deletions also wait until each leader has checked the store once. If a leader keeps failing at that while the
+// store responds, the wait for it ends after one task interval, or WAIT_LEAST_MS if that is longer.
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/time_units.h"
 
 #include <stdio.h>
 
-enum { WAIT_LEAST_MS = 5000 }; // for a leader that cannot look at the store; otherwise one task interval
+enum { WAIT_LEAST_MS = 5000 }; // the shortest wait for a leader that cannot check the store
 
+// `shown`: the store is known to have names with an epoch above `epoch`. Otherwise the hold only asks for a search for such names.
 static void put_hold(const struct tier *t, int32_t epoch, bool shown)
 {
     const struct log *l = t->log;
@@ -16,6 +23,7 @@ static void put_hold(const struct tier *t, int32_t epoch, bool shown)
     tier_holds_put(t->env->host->holds, &hold);
 }
 
+// Sets whether the broker's deletions wait for this log to check the store.
 static void set_awaited(struct tier *t, bool awaited)
 {
     if (awaited != t->hold.awaited)
@@ -23,6 +31,7 @@ static void set_awaited(struct tier *t, bool awaited)
     t->hold.awaited = awaited;
 }
 
+// Adds or removes the partition's hold, and notes whether the log has checked the store by now.
 static void report(struct tier *t)
 {
     struct tier_holds *holds = t->env->host->holds;
@@ -60,6 +69,7 @@ static int on_any_name(void *arg, const char *name, uint64_t bytes)
     return 1;
 }
 
+// Probes the store with a listing outside of this partition's prefix.
 static bool store_responds(const struct tier *t)
 {
     char area[TIER_PREFIX_MAX];
@@ -69,8 +79,8 @@ static bool store_responds(const struct tier *t)
            bucket_list(t->env->port, area, "", on_any_name, NULL, &ignored) >= 0;
 }
 
-// One prefix or object that cannot be read must not stop the deletions of all other partitions. An outage does not count: after it
-// the others could delete before this one has looked.
+// One prefix or object that cannot be read must not stop the deletions of all other partitions. An outage of the whole store does not
+// count towards the limit, because afterwards the other partitions could delete before this log has checked the store.
 void tier_limit_wait(struct tier *t)
 {
     struct hold_state *h = &t->hold;
@@ -85,8 +95,8 @@ void tier_limit_wait(struct tier *t)
     tier_update_hold(t);
 }
 
-// The original may have uploaded since the last listing. A standalone broker knows its own epochs exactly (T13), so its deleted
-// partitions are checked once more.
+// A hold outlasts its log. A deleted partition without a hold gets one that asks for a last check before its objects are deleted, since
+// the original may have uploaded after the last listing. Only a standalone broker knows its own epochs well enough for that (T13).
 void tier_leave_hold(struct tier *t)
 {
     const struct log *l = t->log;

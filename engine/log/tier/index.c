@@ -1,14 +1,20 @@
-// This file finds the object that has a remote record, and its index of blocks. Indexes take a quarter of the
-// shard's memory for remote reads.
+// Finds the object in the remote store that holds an offset, and caches the objects' indexes. An index is the part of an object's footer
+// that reads need: the blocks and the aborted transactions.
+//
+// tier_locate searches the log's table of objects, and lists the store if that has none for the offset. If the object is still missing,
+// that is logged and returned as -ENOENT; a read never skips to the next object (T9).
+//
+// tier_get_index downloads one footer at a time for each log. If the store fails, the fibers that waited behind that download get the
+// same error. Indexes may take a quarter of the shard's memory for remote reads, and the least recently used are dropped first.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
 
 struct index {
-    struct list_node of_log, by_use;
-    struct tier_object of;
-    struct tier_footer footer;
-    uint64_t bytes, used_at;
+    struct list_node of_log, by_use; // in tier.indexes and tier_env.indexes
+    struct tier_object of;           // the object that it describes
+    struct tier_footer footer;       // without epochs, producers and settings
+    uint64_t bytes, used_at;         // its memory, and its last use in ns on the reactor's clock
 };
 
 static void index_free(struct tier_env *env, struct index *x)
@@ -113,7 +119,7 @@ int tier_locate(struct tier *t, int64_t offset, bool relist, struct tier_object 
 {
     const struct tier_object *o = relist || tier_awaits_epochs(t) ? NULL : find_object(t, offset);
     if (!o) {
-        // Only a whole listing restores a lost log start, or lost epochs.
+        // Only a full listing restores a lost log start, or lost epochs.
         const struct log *l = t->log;
         bool whole = l->tier->unknown || !t->surveyed || tier_awaits_epochs(t) ||
                      epoch_cache_for_offset(&l->epochs, offset) < 0;

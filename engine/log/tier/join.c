@@ -1,5 +1,16 @@
-// A log can begin after the records in the store: as a follower that lacks them (T10), or as an empty leader
-// (T11).
+// Lets a log that lacks the records in the remote store begin after them. The footer of the last object supplies the leader epochs and
+// the producer state.
+//
+// A follower does that when its leader no longer has the records locally (T10): tier_load_history loads the footer for the shard.
+//
+// A leader serves nobody until tier_join has done the following, as far as it is needed (T11):
+//   1. An empty log may be on a replaced disk. It lists the store, and continues where the newest history there ends.
+//   2. A transaction that is open below the first local offset has lost its marker. It is aborted if the footer says so, else committed.
+//   3. Records that were never uploaded are lost, but consumers may have read them. So the leader appends a filler, a batch that only
+//      uses up a large gap of offsets. The file sluice.tier says `gap_due` from before step 1 moves the log until the filler is durable.
+//
+// If a step fails, work.c repeats tier_join after a backoff. A *mark* is an empty object which says that the records below an offset have
+// expired.
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/time_units.h"
@@ -13,7 +24,7 @@ void tier_history_free(struct log_history *h)
     producer_state_destroy(&h->producers);
 }
 
-// Its log start is the footer's, or as much higher as listed marks say.
+// Fills `out` from the footer of `o`. The log start is the footer's, or higher if a listed mark says so.
 static int load_history(struct tier *t, struct tier_object o, struct log_history *out)
 {
     struct tier_footer f;
@@ -76,6 +87,7 @@ void tier_confirm(struct log *l)
         tier_queue(t, TIER_LOCAL);
 }
 
+// Whether the log is empty, and the store may have records of it.
 static bool is_unsure(const struct tier *t)
 {
     const struct log *l = t->log;
@@ -84,8 +96,9 @@ static bool is_unsure(const struct tier *t)
            t->env->port && !(t->confirmed && t->confirm_cuts == tier_cuts(t)) && !SL_CANARY(TIER_EMPTY_LEADS);
 }
 
-// Whatever is uploaded was decided (T1), so a transaction that is open below the local start has lost its marker. If its producer has
-// written since, those records may be of the next one, and only the coordinator can end that.
+// Returns the first *orphan*, a transaction that has lost its marker, or NULL. Only decided transactions are uploaded (T1), so one that
+// is open below the first local offset is an orphan. It is left alone if its producer has written since: those records may belong to the
+// next transaction, which only the coordinator can end.
 static const struct producer_txn *first_orphan(const struct tier *t)
 {
     const struct log *l = t->log;
@@ -102,19 +115,20 @@ static const struct producer_txn *first_orphan(const struct tier *t)
     return NULL;
 }
 
-// A restored broker takes no records before the take-over, and its logs end where the store's do until then.
+// A restored broker leaves no gap before the take-over. It accepts no records until then, and its logs end where the store's do.
 static bool is_gap_due(const struct tier *t)
 {
     return t->log->tier->file.gap_due && t->env->port && !t->env->host->restored;
 }
 
-// The producer's next transaction would merge with an orphan.
+// A leader with an orphan is not ready, because the producer's next transaction would merge with the orphan.
 bool tier_is_ready(const struct log *l)
 {
     const struct tier *t = tier_of(l);
     return !t || !t->leads || !(t->joining || is_unsure(t) || first_orphan(t) || is_gap_due(t));
 }
 
+// The job also runs for a log that has lost its log start or its epochs, which the full listing in tier_join restores.
 bool tier_join_is_due(const struct tier *t)
 {
     bool has_role = t->leads || (t->env->host->clustered && t->log->leader_epoch >= 0);
@@ -127,7 +141,8 @@ static bool is_later(int32_t epoch, int64_t end, int32_t than_epoch, int64_t tha
     return epoch != than_epoch ? epoch > than_epoch : end > than_end;
 }
 
-// Where the newest history in the store ends: with an object, or with a mark behind its objects. *out is left alone if nowhere.
+// Fills *out with the end of the newest history in the store: the last object of the highest epoch, or a mark that reaches at least as
+// far. The caller has zeroed *out. out->end stays 0 if the store has nothing.
 static int load_last(struct tier *t, struct log_history *out)
 {
     struct tier_object last = {.epoch = -1};
@@ -144,7 +159,7 @@ static int load_last(struct tier *t, struct log_history *out)
     return 0;
 }
 
-// The log's end is made durable first: the file must not forget a gap that a crash can take away.
+// Writes gap_due to sluice.tier. The log's end is made durable first, so that the file never forgets a gap whose filler a crash can undo.
 static int note_gap(struct tier *t, bool due)
 {
     struct log *l = t->log;
@@ -161,16 +176,16 @@ static int note_gap(struct tier *t, bool due)
     return !tier_alive(t) ? -ECANCELED : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
 }
 
-// Consumers may have read records that were never uploaded, and would skip new ones at those offsets. Where the store has nothing,
-// only a restore's epoch shows that the partition is not new. A mirror copies the lost records again, and a log that knows its old end
-// continues there (old_end.h).
+// Whether to leave a gap: consumers may have read records that were never uploaded, and would skip new records at those offsets. If the
+// store has nothing, only the high leader epoch of a restore shows that the partition is not new. A mirror topic needs no gap, since it
+// copies the lost records again. Nor does a log that knows its old end and continues there (engine/log/old_end.h).
 static bool needs_gap(const struct log *l, const struct log_history *h)
 {
     return (h->end || l->leader_epoch >= TIER_EPOCH_GAP) && !l->cfg.mirror && old_end_ahead(l) < h->end &&
            !SL_CANARY(TIER_NO_GAP);
 }
 
-// After a crash between the filler and the file there is a second gap, which does no harm.
+// Step 3. A crash between the filler and the update of sluice.tier leads to a second gap, which does no harm.
 static int leave_gap(struct tier *t)
 {
     struct log *l = t->log;
@@ -195,6 +210,7 @@ int tier_forget_gap(struct tier *t)
     return l->tier->file.gap_due && follows ? note_gap(t, false) : 0;
 }
 
+// Step 1, after a full listing.
 static int go_on_at_end(struct tier *t)
 {
     struct log_history h = {0};
@@ -222,6 +238,7 @@ static int go_on_at_end(struct tier *t)
     return rc;
 }
 
+// Step 2. The footer of the last remote object lists all aborted transactions that overlap it.
 static int end_orphans(struct tier *t)
 {
     struct tier_object o;

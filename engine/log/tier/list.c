@@ -1,4 +1,17 @@
-// This file lists a partition's objects, and applies the listing.
+// Lists a partition's keys in the remote store, and keeps the log's table of *objects* (uploaded records) and *marks* (empty objects
+// which say that the records below an offset have expired). The names are all the metadata that tiered storage has.
+//
+// tier_list runs one listing at a time for each log:
+//   1. It collects the names, and waits until the broker has verified that this is its own store (T17).
+//   2. It checks their leader epochs. An epoch that this log never had shows another history: the disk was restored from a backup, or a
+//      copy of the broker uses the store. Such names are left out, and the log *halts*: it uploads, removes and deletes nothing until the
+//      names are gone or trust.c resumes it (T13).
+//   3. It replaces the listed part of the table.
+//   4. After a full listing it restores a lost log start or lost epochs (start.c).
+//   5. It moves the log start as far as the marks say.
+//
+// A listing that fails changes nothing in the table. If the store has failed, the fibers that waited behind the listing get the same
+// error.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
@@ -6,15 +19,16 @@
 #include "engine/base/time_units.h"
 #include "engine/log/tier/listed.h"
 
+// The names that one listing has returned so far.
 struct listing {
     struct tier *t;
     struct tier_object *objects;
     struct listed_mark *marks;
     uint32_t objects_n, objects_cap, marks_n, marks_cap;
-    int32_t highest; // epoch
+    int32_t highest; // the highest leader epoch among them; -1: none
 };
 
-// Other names are left to `sluice tier check`.
+// Names that are neither objects nor marks are ignored; `sluice tier check` reports them.
 static int on_name(void *arg, const char *name, uint64_t bytes)
 {
     struct listing *x = arg;
@@ -37,9 +51,11 @@ static int on_name(void *arg, const char *name, uint64_t bytes)
 }
 
 // ---- names of another history (T13) -------------------------------------------------------------------------------------------
+// Begins or ends a halt. In a cluster that is also written to sluice.tier, with `epoch`, the highest that the log trusts: later elections
+// would otherwise raise the log's epoch above those of the other history.
 static int note_halt(struct tier *t, bool halted, int32_t epoch)
 {
-    if (halted && !t->halted) // for every partition: the remedy needs each one's epoch
+    if (halted && !t->halted) // logged for every partition, because the remedy needs each one's epoch
         sl_log(SL_ERROR, "tier",
                "tiering has stopped: the remote store has objects of leader epochs above %d, which this "
                "partition never had. Its disk was restored from a backup, or a copy of it writes to the same "
@@ -54,13 +70,14 @@ static int note_halt(struct tier *t, bool halted, int32_t epoch)
         return -ECANCELED;
     struct tier_file next = l->tier->file;
     next.halted = halted;
-    next.epoch = halted ? epoch : 0; // no mark has been checked (T22)
+    next.epoch = halted ? epoch : 0; // after a halt the marks must be checked anew (T22)
     int rc = tier_state_write(l, next);
     tier_unlock(l);
     return tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
 }
 
-// Only this log gives out offsets in the epoch that it leads in. A cluster that is restored from a backup repeats that epoch.
+// Whether an object of the epoch in which this log leads ends after the log does. Only this log assigns offsets in that epoch, so the
+// epoch was used before, as happens when a cluster is restored from a backup.
 static bool repeats_epoch(const struct tier *t, const struct listing *x)
 {
     const struct log *l = t->log;
@@ -70,8 +87,10 @@ static bool repeats_epoch(const struct tier *t, const struct listing *x)
     return false;
 }
 
-// *trusted: the highest epoch that a name of this log may have. -EAGAIN: there are higher ones, and the controller does not say why.
-static int judge(struct tier *t, const struct listing *x, bool whole, int32_t *trusted)
+// Step 2. Sets *trusted to the highest epoch that a name of this log may have, and halts the log if a name has a higher one. A standalone
+// broker and a halted replica take that epoch from sluice.tier. Other replicas first wait for current metadata, since they may have
+// missed an election; without it this returns -EAGAIN. Only a full listing (`whole`) can end a halt.
+static int check_listed_epochs(struct tier *t, const struct listing *x, bool whole, int32_t *trusted)
 {
     int32_t highest = x->highest;
     struct tier_env *env = t->env;
@@ -97,10 +116,11 @@ static int judge(struct tier *t, const struct listing *x, bool whole, int32_t *t
 int tier_begin_write(struct tier *t)
 {
     struct log *l = t->log;
-    // With a file an empty log would count as new, and begin at offset 0 (T11).
+    // A log that is not ready must not write sluice.tier: with that file an empty log would count as new, and begin at offset 0 (T11).
     if (!tier_may_write(t) || !tier_is_ready(l))
         return -EPERM;
-    // T16: uploads wait for the claim. A log that is no longer tiered only deletes its own objects, and may never see one.
+    // Uploads wait until the broker has claimed its cluster's folder in the store (T16). A log that is no longer tiered only deletes its
+    // own objects, and does not wait, because the broker may never make a claim.
     enum tier_standing standing = t->env->host->standing;
     if (l->cfg.tiered ? standing != TIER_STORE_OWNED : standing <= TIER_STORE_CHANGED)
         return standing == TIER_STORE_FOREIGN ? -EPERM : -EAGAIN;
@@ -116,11 +136,12 @@ int tier_begin_write(struct tier *t)
 }
 
 // ---- the table ----------------------------------------------------------------------------------------------------------------
+// Replaces the table's objects that end at or after `from` by the listed ones whose epoch is at most `trusted`.
 static int take_objects(struct tier *t, const struct listing *x, int64_t from, int32_t trusted)
 {
     struct chain c = tier_chain(t);
     uint32_t n = chain_behind(&c, from - 1);
-    // Only the leader sweeps, and it lists everything again when it is elected.
+    // A follower forgets expired objects. Only the leader deletes them, and it lists everything again when it is elected.
     if (!t->leads && !SL_CANARY(TIER_FOLLOWER_REMEMBERS)) {
         uint32_t expired = SL_MIN(chain_behind(&c, log_start_offset(t->log) - 1), n);
         if (expired)
@@ -145,9 +166,10 @@ static int take_objects(struct tier *t, const struct listing *x, int64_t from, i
     return 0;
 }
 
+// Replaces the table's marks by the listed ones whose epoch is at most `trusted`. A known mark keeps its `seen_at` and `swept`.
 static void take_marks(struct tier *t, struct listing *x, int32_t trusted)
 {
-    uint32_t n = 0, from = 0; // both are in the order of their offsets
+    uint32_t n = 0, from = 0; // both arrays are sorted by offset
     for (uint32_t i = 0; i < x->marks_n; i++) {
         struct listed_mark m = x->marks[i];
         while (from < t->marks_n && t->marks[from].is.offset < m.is.offset)
@@ -177,7 +199,8 @@ int tier_follow_marks(struct tier *t)
     return tier_failed(t, rc, "moving the log start offset", NULL);
 }
 
-// T17: the listing of another store says nothing about this log.
+// Waits until the broker has verified its store, and fails if that has changed: another store's listing says nothing about this log
+// (T17).
 static int check_store(const struct tier *t, struct bucket_why *why)
 {
     while (t->env->host->standing == TIER_STORE_UNCHECKED && tier_alive(t))
@@ -188,6 +211,7 @@ static int check_store(const struct tier *t, struct bucket_why *why)
     return -EACCES;
 }
 
+// Steps 1 to 3.
 static int list_now(struct tier *t, int64_t from)
 {
     struct listing x = {.t = t, .highest = -1};
@@ -203,7 +227,7 @@ static int list_now(struct tier *t, int64_t from)
     rc = !tier_alive(t) ? -ECANCELED : SL_CANARY(TIER_HALF_LISTING) ? 0 : rc;
     const char *cause = rc == -EPROTO ? "its keys are not in order" : why.text[0] ? why.text : NULL;
     (void)tier_failed(t, rc, "listing the remote store", cause);
-    int judged = rc ? rc : judge(t, &x, !from, &trusted);
+    int judged = rc ? rc : check_listed_epochs(t, &x, !from, &trusted);
     if (!rc && !tier_alive(t))
         judged = -ECANCELED;
     bool usable = !rc && judged != -ECANCELED;

@@ -1,11 +1,21 @@
-// This file serves fetches and searches by time from remote records.
+// Serves fetches and searches by time (ListOffsets) from records that are only in the remote store. Both read *chunks*: ranges of an
+// object that download.c has fetched into memory.
+//
+// tier_read never waits. It returns references to the batches of the chunks that are ready. If the first chunk is not ready, it starts
+// the download and returns TIER_READ_PENDING, and the fetch is woken later. If the download has failed, the fetch gets -EIO: missing
+// records are never skipped (T9).
+//
+// A search by time has a fiber of its own. It skips objects by the newest timestamp in their names, and blocks by the one in their index,
+// and downloads only the blocks that may have the record. A missing object or a failed download ends it with -EIO. If its caller stops
+// waiting, the fiber ends early and frees the search.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
 
+// RETRY_NS: how often a search polls for its chunk. REPORT_NS: for how long after the first report fetches get a download's error.
 enum { RETRY_NS = 1000 * 1000, REPORT_NS = 20 * 1000 * 1000 };
 
-// The first batch of a ready chunk that has `offset` or lies behind it. False: there is none.
+// Finds the first batch of a ready chunk that has `offset` or follows it, and its byte position. Returns false if there is none.
 static bool seek(const struct chunk *c, int64_t offset, uint32_t *pos, struct batch_info *b)
 {
     if (!c->index.blocks_n)
@@ -19,7 +29,8 @@ static bool seek(const struct chunk *c, int64_t offset, uint32_t *pos, struct ba
 }
 
 // ---- fetches ------------------------------------------------------------------------------------------------------------------
-// Adds whole batches from `pos` on. Returns the offset behind them, which is the chunk's end if they reach it.
+// Adds whole batches from byte `pos` on to the read, within its limits. Returns the offset after them: the chunk's end if they reach
+// that, and `next` if none was added.
 static int64_t add_batches(struct chunk *c, uint32_t pos, struct log_read *rd, int64_t next)
 {
     struct batch_info b;
@@ -45,7 +56,8 @@ struct aborted_set {
     uint32_t n, cap;
 };
 
-// One that began below `from` is in the set already, if an earlier chunk was added.
+// Adds the chunk's aborted transactions that overlap [from, upto). Unless this is the response's `first` chunk, those that began below
+// `from` are in the set already.
 static void add_aborted(struct aborted_set *set, const struct chunk *c, int64_t from, int64_t upto,
                         bool first)
 {
@@ -58,8 +70,8 @@ static void add_aborted(struct aborted_set *set, const struct chunk *c, int64_t 
     }
 }
 
-// After an unclean election the next object may be of a history in which an open transaction ended otherwise. So a response has the
-// aborts of one object alone, wherever one of them reaches across its end (T4).
+// Whether an aborted transaction reaches across `offset`, where one object ends and the chunk `next` of another begins. The response must
+// then end there (T4): after an unclean election the next object may be of a history in which that transaction ended otherwise.
 static bool abort_spans(const struct aborted_set *set, const struct chunk *next, int64_t offset)
 {
     bool spans = false;
@@ -71,7 +83,8 @@ static bool abort_spans(const struct aborted_set *set, const struct chunk *next,
     return spans && !SL_CANARY(TIER_ABORTS_SPAN);
 }
 
-// Every fetch that waits gets the error. Later ones wait for the next attempt: a consumer would ask again at once.
+// Every fetch that was waiting gets the error. Fetches that come more than REPORT_NS later wait for the next download instead, because a
+// consumer would otherwise repeat its fetch in a tight loop.
 static enum tier_read report_failure(struct chunk *c, struct log_read *rd)
 {
     if (!c->served)
@@ -88,7 +101,7 @@ enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn 
     struct tier *t = tier_of(l);
     struct aborted_set set = {0};
     int64_t offset = rd->offset;
-    uint64_t object = 0; // of the last chunk
+    uint64_t object = 0; // the id of the object that the last chunk came from
     rd->err = 0;
     rd->pieces = NULL;
     rd->pieces_n = rd->bytes = 0;
@@ -133,7 +146,8 @@ enum tier_read tier_read(struct log *l, struct log_read *rd, struct aborted_txn 
     return TIER_READ_LOCAL;
 }
 
-// Chunks are found by offset, and may be divided differently than the first time, so it walks from one to the next.
+// The span has a byte position in an object, but chunks are found by offset, and may be divided differently than at the first read. So
+// this begins at the offset span->near, and walks from chunk to chunk until one has the position.
 int tier_reread(struct log *l, struct log_span *span, uint8_t *to, uint32_t *n)
 {
     struct tier *t = tier_of(l);
@@ -177,13 +191,13 @@ int tier_time_of(struct log *l, int64_t offset, int64_t *timestamp)
 // ---- searches by time ---------------------------------------------------------------------------------------------------------
 struct tier_lookup {
     struct tier *t;
-    struct log_env *logs; // outlives `t`
-    int64_t timestamp;
-    int64_t limit; // of the records that `timestamp` was chosen from
-    uint32_t max_record_bytes;
+    struct log_env *logs;      // outlives `t`
+    int64_t timestamp;         // what is searched for, in ms; find_newest replaces TIER_NEWEST
+    int64_t limit;             // the offset below which find_newest has looked; otherwise INT64_MAX
+    uint32_t max_record_bytes; // the log's setting, for log_batch_find_time
     struct tier_found found;
-    int rc;
-    bool done, abandoned;
+    int rc;               // the result, once `done`
+    bool done, abandoned; // `abandoned`: the caller has stopped waiting, so the fiber frees this struct
 };
 
 static bool goes_on(const struct tier_lookup *x)
@@ -191,7 +205,8 @@ static bool goes_on(const struct tier_lookup *x)
     return !x->abandoned && tier_alive(x->t);
 }
 
-// The chunk with `offset`, ready, for the caller to extent_unref. -ENOENT: the log starts behind that by now.
+// Waits until the chunk with `offset` is ready. The caller releases it with extent_unref. Returns -ENOENT if the log start has passed the
+// offset by now, and -EIO if the download has failed.
 static int await_chunk(struct tier_lookup *x, int64_t offset, struct chunk **out)
 {
     struct chunk *c;
@@ -212,7 +227,8 @@ static int await_chunk(struct tier_lookup *x, int64_t offset, struct chunk **out
     return 0;
 }
 
-// In the records from *offset to the end of their chunk, which is where *offset is afterwards. 0, -ENOENT, -errno.
+// Searches the records from *offset to the end of their chunk, and moves *offset there. Returns 0 with x->found set, -ENOENT if no record
+// matches, or another -errno.
 static int search_chunk(struct tier_lookup *x, int64_t *offset)
 {
     struct chunk *c = NULL;
@@ -234,7 +250,8 @@ static int search_chunk(struct tier_lookup *x, int64_t *offset)
     return rc;
 }
 
-// Moves *offset to the first block of its object that is new enough, or to the object's end. True in *worth: there is one.
+// Moves *offset to the next block of its object that has a timestamp at or after the one searched for, and sets *worth. Without such a
+// block it moves *offset to the object's end.
 static int skip_older(struct tier_lookup *x, int64_t *offset, bool *worth)
 {
     struct tier_object o;
@@ -255,7 +272,8 @@ static int skip_older(struct tier_lookup *x, int64_t *offset, bool *worth)
     return 0;
 }
 
-// The object's newest record may lie below the log start, so only its batches from *offset on count. Moves *offset to its end.
+// Raises x->timestamp to the newest timestamp of the object's batches from *offset on, and moves *offset to the object's end. The
+// timestamp in the object's name would not do, because it may be that of a record below the log start.
 static int newest_from(struct tier_lookup *x, const struct tier_object *o, int64_t *offset)
 {
     const struct tier_footer *f = NULL;
@@ -280,7 +298,7 @@ static int newest_from(struct tier_lookup *x, const struct tier_object *o, int64
     return rc;
 }
 
-// Of the remote records.
+// Sets x->timestamp to the newest timestamp of the remote records.
 static int find_newest(struct tier_lookup *x)
 {
     struct tier *t = x->t;

@@ -1,5 +1,17 @@
-// This file moves the log start offset of a tiered log (T5), and recovers it when sluice.tier or the epochs
-// are lost.
+// Moves the log start offset of a tiered log, and recovers it when it is lost (T5). The log start, the first offset that clients see, is
+// stored in the partition's file sluice.tier. The *local start*, the first offset on this disk, may be higher. It is moved by a *fence*,
+// an entry in the journal.
+//
+// tier_advance first makes the new log start durable in sluice.tier, if the log has remote records. If the new start is above the local
+// start, it then adds the fence, and removes the segments below. After a crash between the two, or a failure, tier_settle completes the
+// move. That job also applies the leader's log start on a follower.
+//
+// If sluice.tier is lost, the start is *inferred* (tier_state.unknown), and the log expires nothing. leader-epoch-checkpoint may be lost
+// or outdated too. tier_recover restores both after a full listing. It chooses an *anchor*, an object of this log's history, and takes
+// the epochs and the log start from its footer. *Marks*, the empty objects that announce an expiry, may raise that start.
+//
+// Recovery fails, and is tried again with the next full listing, if the store is empty and so may be the wrong one, or if objects of two
+// histories could be the anchor. The operator must resolve the second case.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
@@ -18,10 +30,10 @@ int tier_remove_local(struct log *l, int64_t offset, uint64_t until)
     rc = log_remove_below_start(l);
     if (rc == -EIO)
         log_broken(l, rc);
-    return rc == -EIO ? rc : 0; // retention removes what is left
+    return rc == -EIO ? rc : 0; // after another error, retention removes what is left
 }
 
-// Ends an inferred start. Without remote records the directory keeps Kafka's format.
+// Writes `offset` to sluice.tier in place of an inferred log start. If no record is remote, the directory keeps Kafka's format.
 static int record_start(struct log *l, int64_t offset)
 {
     struct tier_file next = l->tier->file;
@@ -32,7 +44,8 @@ static int record_start(struct log *l, int64_t offset)
     return rc;
 }
 
-// Without remote records the fence says it all, and needs no space. With write caching the records may not be durable yet.
+// The caller holds life_lock. A log without remote records needs only the fence, which takes no disk space. Before sluice.tier is
+// written, the records below `offset` must be durable, which with write caching they may not be yet.
 static int advance_locked(struct log *l, int64_t offset, uint64_t until)
 {
     struct tier_file next = l->tier->file;
@@ -45,7 +58,7 @@ static int advance_locked(struct log *l, int64_t offset, uint64_t until)
             return l->env->failed ? l->env->failed : -ETIMEDOUT;
         if (SL_CANARY(TIER_FILE_LATE))
             l->tier->file.log_start = offset;
-        else if (l->tier->unknown && offset >= l->log_start) // whatever the store has is deleted
+        else if (l->tier->unknown && offset >= l->log_start) // all records that are only remote are deleted
             rc = record_start(l, offset);
         else
             rc = tier_state_write(l, next);
@@ -55,7 +68,8 @@ static int advance_locked(struct log *l, int64_t offset, uint64_t until)
     return rc || offset <= l->log_start ? rc : tier_remove_local(l, offset, until);
 }
 
-// Without remote records the file only repeats the journal. It spares a log that is moved, or loses its journal, an inferred start.
+// Whether sluice.tier has an older start than the journal. Without remote records the file only repeats the journal, but keeping it
+// current spares the log an inferred start if it is moved, or loses its journal.
 static bool file_lags(const struct log *l)
 {
     const struct tier_file *f = &l->tier->file;
@@ -94,7 +108,8 @@ void tier_follow_start(struct log *l, int64_t offset)
         tier_queue(t, TIER_LOCAL);
 }
 
-// A file is what tells a new partition from one whose disk was replaced (T11).
+// Creates sluice.tier, or updates a lagging one. The file is what tells a new partition from one whose disk was replaced (T11), so an
+// empty log gets it only once it is known to have no records in the store.
 static int update_file(struct tier *t)
 {
     struct log *l = t->log;
@@ -111,7 +126,8 @@ static int update_file(struct tier *t)
     return rc == -ENOSPC && had_file ? 0 : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
 }
 
-// A crash may have come between the file and the fence, and the partition's directory may have been moved here by hand.
+// Completes what is left to do locally. A crash may have come between the write of sluice.tier and the fence. The partition may also have
+// been moved by hand into a log directory that is not yet flagged as having remote records.
 int tier_settle(struct tier *t)
 {
     struct log *l = t->log;
@@ -132,6 +148,7 @@ int tier_settle(struct tier *t)
 }
 
 // ---- from footers -------------------------------------------------------------------------------------------------------------
+// Returns the first offset whose leader epoch is known.
 static int64_t first_with_epoch(const struct log *l)
 {
     return l->epochs.count ? l->epochs.e[0].start_offset : l->appended.offset;
@@ -143,7 +160,8 @@ bool tier_has_epochs(const struct log *l)
     return start >= l->log_start || first_with_epoch(l) <= start;
 }
 
-// An object of this log's history whose footer has the epochs before the first known one. NULL: there is none.
+// Returns the anchor: an object whose footer has the epochs before the first known one, or NULL. The best is an object that fits, which
+// means that it ends in an epoch that the log has there. Next is one that ends at the local start, in the highest epoch that is possible.
 static const struct tier_object *find_anchor(const struct tier *t)
 {
     const struct log *l = t->log;
@@ -160,14 +178,16 @@ static const struct tier_object *find_anchor(const struct tier *t)
     for (uint32_t i = chain_behind(&c, l->log_start - 1); i < c.n && c.objects[i].end == l->log_start; i++)
         if (c.objects[i].epoch <= highest && (!best || c.objects[i].epoch > best->epoch))
             best = &c.objects[i];
-    // A hole before the local start is reported (T9). It is no reason to expire the objects before it.
+    // For an inferred start, take the last object before a hole. Reads report the hole (T9), which is no reason to expire earlier
+    // objects.
     for (uint32_t i = chain_behind(&c, l->log_start - 1); l->tier->unknown && !best && i-- > 0;)
         if (c.objects[i].epoch <= highest && c.objects[i].end > log_start_offset(l))
             best = &c.objects[i];
     return best;
 }
 
-// After an unclean election two objects can end at one offset. Only an epoch that goes on in the local records shows which is theirs.
+// Returns an object of another history that could be the anchor as well, or NULL. After an unclean election two objects can end at one
+// offset. The anchor is then proven right only if its epoch goes on in the log's known epochs.
 static const struct tier_object *find_rival(const struct tier *t, const struct tier_object *anchor)
 {
     const struct log *l = t->log;
@@ -209,7 +229,8 @@ static int prepend_epochs(struct log *l, const struct epoch_cache *older)
     return SL_MIN(rc, 0);
 }
 
-// Whether the log's epochs below the local start are among the footer's: its leader-epoch-checkpoint is then merely out of date.
+// Whether the log's epochs below the local start agree with the footer's, apart from lacking later ones. leader-epoch-checkpoint is then
+// merely out of date.
 static bool only_lacks(const struct log *l, const struct epoch_cache *footer)
 {
     for (uint32_t i = 0; i < l->epochs.count && l->epochs.e[i].start_offset < l->log_start; i++) {
@@ -221,7 +242,8 @@ static bool only_lacks(const struct log *l, const struct epoch_cache *footer)
     return true;
 }
 
-// INT64_MAX: no object has records from there up to the local start.
+// Returns the log start according to the anchor's footer `f` and the marks. Returns INT64_MAX if `f` is NULL, or no object has records
+// between that start and the local start.
 static int64_t remote_start(const struct tier *t, const struct tier_footer *f)
 {
     const struct log *l = t->log;
@@ -234,10 +256,12 @@ static int64_t remote_start(const struct tier *t, const struct tier_footer *f)
     return INT64_MAX;
 }
 
+// The caller holds life_lock. Takes the epochs from the anchor's footer, and ends an inferred start. `f` is NULL without an anchor.
 static int adopt(struct tier *t, const struct tier_footer *f)
 {
     struct log *l = t->log;
-    // An object with local records is of this history, as their epochs prove. One that ends at the local start may be of another.
+    // An object that overlaps the local records is of this history, as their epochs prove. An object that only ends at the local start
+    // may be of another.
     bool replaces = f && tier_doubts_epochs(t) && f->log_start < l->log_start &&
                     (f->end > l->log_start || only_lacks(l, &f->epochs));
     int rc = replaces ? tier_replace_epochs(t, &f->epochs) : f ? prepend_epochs(l, &f->epochs) : 0;
@@ -258,8 +282,9 @@ static int on_any_name(void *arg, const char *name, uint64_t bytes)
     return 1;
 }
 
-// A store without any name of the cluster may be another one, and says nothing of the log start. A new one soon gets a claim (T16).
-// Never 0: only a listing from after this counts.
+// Finds out whether the store has any name of this cluster. If not, it may be the wrong store, and its lack of objects says nothing about
+// the log start. A new store that is the right one soon gets the cluster's claim, which is such a name (T16).
+// This never returns 0: after finding a name it returns -EAGAIN, because only a later listing of the partition counts.
 static int probe_store(struct tier *t)
 {
     char prefix[TIER_PREFIX_MAX];
@@ -290,7 +315,8 @@ static int recover_once(struct tier *t)
     t->two_histories = rival != NULL;
     if (rival)
         return report_rival(t, found, rival);
-    bool may_be_empty = t->env->host->embedded && !store_is_tiered(l->env->store); // it gets no claim
+    // The embedded store, which lies in a log directory, gets no claim, and so may rightly be empty.
+    bool may_be_empty = t->env->host->embedded && !store_is_tiered(l->env->store);
     if (l->tier->unknown && !found && !t->marks_n && !t->store_in_use && !may_be_empty)
         return probe_store(t);
     struct tier_object anchor = found ? *found : (struct tier_object){0};
@@ -306,7 +332,8 @@ static int recover_once(struct tier *t)
     return tier_alive(t) ? rc : -ECANCELED;
 }
 
-// Objects that do not fit are looked for from the log start on, so they may show only once that is known.
+// Wrong epochs show as objects that do not fit, and those are searched for from the log start on. So a log that has just got its start
+// back needs a second pass.
 int tier_recover(struct tier *t)
 {
     bool lacks_start = t->log->tier->unknown;

@@ -1,5 +1,12 @@
-// This file deletes objects from the store (T7). The leader writes its log start as a mark, and only what a
-// listed mark covers goes.
+// Deletes a partition's expired objects from the remote store (T7). The leader does that in two steps:
+//   1. It writes a *mark*, an empty object whose name has its log start offset and its leader epoch. The mark *covers* the objects that
+//      end at or below that offset, in that epoch or an earlier one. Other replicas learn of the expiry from it.
+//   2. file.delete.delay.ms after a listing first showed a mark, it *sweeps*: it lists the partition from the beginning, and deletes the
+//      objects that the mark covers, and then the marks that it supersedes.
+//
+// Nothing is deleted without a listed mark. After a failure the mark stays unswept, and work.c tries again after a backoff. An upload may
+// land after its sweep, so tier_sweep_again makes a mark due again if a later listing shows something under it. Neither step is taken
+// while the store may hold another history of any partition of this broker (T23).
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
@@ -7,7 +14,8 @@
 
 #include "engine/base/time_units.h"
 
-// While deletions fail, old marks stay and lengthen every listing. So a new one is written only once in so many rounds.
+// While the store refuses deletions, old marks stay and lengthen every listing. A new mark is then written only once in so many task
+// intervals.
 enum { REFUSED_ROUNDS = 120 };
 
 static bool mark_covers_mark(const struct tier_mark *a, const struct tier_mark *b)
@@ -20,13 +28,14 @@ static struct tier_mark own_mark(const struct tier *t)
     return (struct tier_mark){.offset = log_start_offset(t->log), .epoch = t->led_epoch};
 }
 
-// Downloads that began before the mark may still be under way.
+// Whether file.delete.delay.ms has passed since the mark was first listed. Downloads that began before it get that long to finish.
 static bool is_ripe(const struct tier *t, const struct listed_mark *m)
 {
     uint64_t waited_ms = (reactor_now(t->env->r) - m->seen_at) / MS;
     return waited_ms >= (uint64_t)SL_MAX(t->log->cfg.file_delete_delay_ms, (int64_t)0);
 }
 
+// Returns the highest mark that is due for a sweep, or NULL.
 static const struct listed_mark *next_unswept(const struct tier *t)
 {
     for (uint32_t i = t->marks_n; i-- > 0;)
@@ -35,6 +44,7 @@ static const struct listed_mark *next_unswept(const struct tier *t)
     return NULL;
 }
 
+// Whether the leader has to write its log start as a new mark.
 static bool must_mark(const struct tier *t)
 {
     const struct tier_mark own = own_mark(t);
@@ -47,7 +57,8 @@ static bool must_mark(const struct tier *t)
     return own.offset > 0 && (t->log->cfg.tiered || t->objects_n);
 }
 
-// T23: this partition may be sound, and its broker a copy all the same.
+// Whether deletions are forbidden. Even if this partition looks right, another may show that the broker is a copy of the one that owns
+// the objects (T23).
 static bool is_held(const struct tier *t)
 {
     return t->halted || tier_holds_forbid(t->env->host->holds);
@@ -75,6 +86,7 @@ static void mark_key(const struct tier *t, const struct tier_mark *m, char out[B
     snprintf(out, BUCKET_KEY_MAX, "%s%s", tier_prefix(t), name);
 }
 
+// Step 1. The listing from INT64_MAX returns only the marks, and so brings the new one into the table.
 static int write_mark(struct tier *t)
 {
     const struct tier_mark own = own_mark(t);
@@ -93,7 +105,7 @@ static int write_mark(struct tier *t)
 struct sweep_run {
     struct tier *t;
     struct tier_mark mark;
-    struct bucket_why why;
+    struct bucket_why why; // why a deletion failed; empty if none did
 };
 
 static bool may_delete(const struct sweep_run *run, const struct tier_object *o)
@@ -106,6 +118,7 @@ static bool may_delete(const struct sweep_run *run, const struct tier_object *o)
     return tier_mark_covers(&run->mark, o) || (SL_CANARY(TIER_MARK_NO_EPOCH) && o->end <= run->mark.offset);
 }
 
+// Deletes a listed object if the mark covers it. Names are sorted by END, so the listing ends at the first object beyond the mark.
 static int on_name(void *arg, const char *name, uint64_t bytes)
 {
     struct sweep_run *run = arg;
@@ -130,7 +143,7 @@ static void forget_objects(struct tier *t, const struct tier_mark *mark)
     t->objects_n = n;
 }
 
-// Returns the oldest mark that `mark` supersedes, and forgets it. False: there is none.
+// Removes from the table the lowest mark that `mark` supersedes, and stores it in *lower. Returns false if there is none.
 static bool forget_lower_mark(struct tier *t, const struct tier_mark *mark, struct tier_mark *lower)
 {
     for (uint32_t i = 0; i < t->marks_n; i++) {
@@ -143,6 +156,7 @@ static bool forget_lower_mark(struct tier *t, const struct tier_mark *mark, stru
     return false;
 }
 
+// Step 2, for one mark.
 static int sweep_under(struct tier *t, struct tier_mark mark)
 {
     struct sweep_run run = {.t = t, .mark = mark};
@@ -152,7 +166,7 @@ static int sweep_under(struct tier *t, struct tier_mark mark)
     int rc = bucket_list(t->env->port, tier_prefix(t), "", on_name, &run, &why);
     if (!rc)
         forget_objects(t, &mark);
-    // A retention policy refuses to delete young objects, and may let old marks go.
+    // Go on to the old marks even if a deletion has failed: a bucket's retention policy protects young objects, and may let old marks go.
     int marks_rc = run.why.text[0] ? 0 : rc;
     while (!marks_rc && forget_lower_mark(t, &mark, &lower)) {
         mark_key(t, &lower, key);

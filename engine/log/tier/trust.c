@@ -1,7 +1,16 @@
-// This file decides which objects and marks a replica of a cluster relies on (T21, T22). The store may have those
-// of a run that a restore from a backup has undone, under leader epochs that the cluster has given out again.
+// Decides which names in the remote store a replica of a cluster relies on. After a restore from a backup the cluster gives out leader
+// epochs and offsets again, while the store still has the names from before the restore. A standalone broker needs none of this, because
+// it notes each epoch before it writes to the store (T13).
 //
-// A standalone broker notes each epoch before it writes to the store (T13), so it needs none of this.
+// Objects (T21). An object *fits* if the log has its leader epoch at its last offset, but it may still hold other records. So a leader
+// compares the last fitting object with its log before it writes to the store (tier_match). Every replica compares each object before it
+// removes segments for it (tier_compare_next). An object with other records is *foreign*, and stops tiering with an alert.
+//
+// Marks (T22). A mark, the empty object that announces an expiry, has no content to compare. Until a listing has shown only harmless
+// marks, a mark expires local records only up to the epoch in sluice.tier, or below an object that matches. A mark that asks for more is
+// *doubted*, and keeps a leader from writing to the store, with an alert.
+//
+// A log is *halted* if list.c has found names with epochs that it never had. It resumes if such an object proves to have its records.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
@@ -11,6 +20,7 @@ static bool is_same_object(const struct tier_object *a, const struct tier_object
     return a->end == b->end && !memcmp(a->md5, b->md5, sizeof(a->md5));
 }
 
+// Returns `end`, which is trust.matched or trust.compared, unless a truncation has made it void; and at least the first local offset.
 static int64_t valid_end(const struct tier *t, int64_t end)
 {
     return SL_MAX(t->trust.cuts == tier_cuts(t) ? end : 0, log_local_start(t->log));
@@ -25,6 +35,7 @@ static void raise_end(struct tier *t, int64_t *end, int64_t to)
 }
 
 // ---- objects (T21) ------------------------------------------------------------------------------------------------------------
+// Whether the foreign object still matters: it has offsets that are local, it still fits, and it is still listed.
 static bool has_foreign_object(const struct tier *t)
 {
     const struct chain c = tier_chain(t);
@@ -37,7 +48,7 @@ static bool has_foreign_object(const struct tier *t)
     return false;
 }
 
-// -EPERM: it has other records.
+// Compares the object with the log. If it has other records, this notes it as foreign, logs that, and returns -EPERM.
 static int check_object(struct tier *t, struct tier_object o, bool whole)
 {
     char key[BUCKET_KEY_MAX];
@@ -60,7 +71,8 @@ int64_t tier_matched_end(const struct tier *t)
     return !t->shares_log || SL_CANARY(TIER_LEADS_UNCOMPARED) ? INT64_MAX : valid_end(t, t->trust.matched);
 }
 
-// No leader uploads while an object of another history fits. So if the last fitting object is this history's, all are.
+// Returns the last fitting object, or NULL if that is known to match. No leader uploads while an object of another history fits. So if
+// the last fitting object is of this history, all are.
 static const struct tier_object *last_unmatched(const struct tier *t)
 {
     const struct chain c = tier_chain(t);
@@ -70,7 +82,8 @@ static const struct tier_object *last_unmatched(const struct tier *t)
     return NULL;
 }
 
-// A halted replica ignores the objects of later epochs. One of them with its own records shows that a leader has resumed.
+// Whether a halted replica has an object to compare. It ignores the objects of later epochs, but if one of them has this replica's
+// records, a leader has resumed tiering, and the replica may too.
 static bool may_resume(const struct tier *t)
 {
     const struct chain c = tier_chain(t);
@@ -114,8 +127,8 @@ int64_t tier_compared_end(const struct tier *t)
     return !t->shares_log || SL_CANARY(TIER_TRIMS_UNCOMPARED) ? INT64_MAX : valid_end(t, t->trust.compared);
 }
 
-// The objects of a lost run were there at the first listing, and a producer may have sent some of their batches again. Later ones
-// can only be a copy's, and their last block suffices.
+// Objects from before a restore were in the store at the first listing. They are compared whole, since a producer may have sent some of
+// their batches again. A later object with other records can only be from a running copy of the cluster, and its last block shows that.
 int tier_compare_next(struct tier *t)
 {
     const struct chain c = tier_chain(t);
@@ -143,6 +156,7 @@ int64_t tier_mark_reach(const struct tier *t, const struct tier_mark *m)
     return SL_MAX(older, log_local_start(l));
 }
 
+// Returns a mark that asks to expire more than it may, or NULL.
 static const struct tier_mark *doubted_mark(const struct tier *t)
 {
     for (const struct listed_mark *m = t->marks; m < t->marks + t->marks_n; m++)
@@ -165,7 +179,8 @@ static void report_mark(struct tier *t, const struct tier_mark *m)
            t->name, bucket_name(t->env->host->bucket), tier_prefix(t), name);
 }
 
-// A follower that has yet to catch up doubts sound marks too, and an object may yet confirm a leader's.
+// Returns a doubted mark that needs the operator, or NULL. Only a leader with nothing left to compare has one: a follower that has yet to
+// catch up doubts valid marks too, and a matching object may still confirm a mark.
 static const struct tier_mark *blocking_mark(const struct tier *t)
 {
     return t->leads && t->listed && !t->halted && !last_unmatched(t) ? doubted_mark(t) : NULL;
@@ -177,6 +192,8 @@ bool tier_has_unchecked_epochs(const struct tier *t)
     return t->shares_log && chain_epoch_at(&l->epochs, l->appended.offset - 1) > l->tier->file.epoch;
 }
 
+// Once a listing has no doubted mark, all later marks are this cluster's. The epoch of the log's last record is then noted in
+// sluice.tier, so that marks up to that epoch are trusted after a restart too.
 int tier_check_marks(struct tier *t)
 {
     struct log *l = t->log;
@@ -202,7 +219,7 @@ bool tier_may_write(const struct tier *t)
            !last_unmatched(t) && !has_foreign_object(t) && !doubted_mark(t);
 }
 
-// A doubted mark proves nothing: after an unclean election a leader doubts those of its own cluster.
+// A doubted mark proves no other history: after an unclean election a leader doubts the marks of its own cluster.
 bool tier_shows_other_history(const struct tier *t, int32_t *epoch)
 {
     if (t->halted)

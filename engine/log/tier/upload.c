@@ -1,5 +1,15 @@
-// This file uploads a closed segment, from the tiered end on (T1, T2). One pass over it verifies it (T19) and
-// makes the footer and the MD5, and a second one sends.
+// Uploads one closed segment of a leader to the remote store, as an object: its batches from the *tiered end* on, where the objects so
+// far end, and a footer. Only durable, committed records of decided transactions are uploaded (T1).
+//
+//   1. prepare chooses the segment and the range.
+//   2. The first pass reads and verifies the batches (T19), divides them into blocks with a CRC each, and computes the MD5.
+//   3. describe adds the producer state, the aborted transactions, the leader epochs and the topic's settings to the footer.
+//   4. The second pass reads the batches again and sends them in one PUT. The store checks the MD5 (T2).
+//   5. A listing confirms the object, which moves the tiered end.
+//
+// No lock is held while the store is waited for. Each read enters the log's gate, which makes a truncation or a deletion wait for it. A
+// truncation, the loss of leadership or the expiry of the records cancels the upload. Corrupt or missing records fail it, and the shard
+// repairs them from another replica. After a failed PUT the next attempt lists first, because the PUT may have landed after all.
 #include "engine/base/crc32c.h"
 #include "engine/batch/filler.h"
 #include "engine/log/tier/tier_private.h"
@@ -8,30 +18,32 @@
 
 struct upload {
     struct tier *t;
-    uint32_t cuts;
-    int64_t segment_base;
-    uint64_t file_id;
-    uint32_t first; // position in the segment of the object's first batch
-    uint64_t sent;  // bytes of the object
-    int64_t next;   // the offset behind the blocks so far
-    uint32_t blocks_cap;
-    struct tier_object o;
-    struct tier_footer f;
-    struct sbuf footer;
+    uint32_t cuts;        // the log's count of truncations when the upload began
+    int64_t segment_base; // the segment's base offset
+    uint64_t file_id;     // the segment's file; the upload is cancelled if that is replaced
+    uint32_t first;       // the byte position of the object's first batch in the segment
+    uint64_t sent;        // bytes of the object that the second pass has produced
+    int64_t next;         // the offset after the batches that the first pass has verified
+    uint32_t blocks_cap;  // of f.blocks
+    struct tier_object o; // the object's name
+    struct tier_footer f; // its footer
+    struct sbuf footer;   // the footer, encoded
     struct bucket_md5 *md5;
     uint8_t *window; // bytes of the segment that the first pass has not made a block of yet
     uint32_t window_n, window_cap;
-    bool may_straddle; // it begins at the local start, which DeleteRecords may have put inside a batch
-    bool transactional, compacted; // the first pass saw such batches
-    // Batches whose leader epoch is damaged. It lies outside of the CRC, and the log's epochs have a copy, which the object gets.
+    // The object begins at the first local offset, which DeleteRecords may have put inside a batch.
+    bool may_straddle;
+    bool transactional, compacted; // the first pass saw transactional batches; it saw signs of compaction
+    // The batches whose leader epoch is corrupt. No CRC covers that field, so the object gets the value from the log's epochs instead.
     struct mended {
-        uint32_t position;
+        uint32_t position; // of the epoch field, in bytes from the beginning of the object
         int32_t epoch;
     } * mended;
     uint32_t mended_n, mended_cap;
 };
 
 // ---- what may go --------------------------------------------------------------------------------------------------------------
+// Returns the offset up to which records are durable and replicated, and the outcome of their transactions is too (T1).
 static int64_t upload_limit(const struct log *l)
 {
     struct log_ends e;
@@ -44,7 +56,7 @@ static int64_t upload_limit(const struct log *l)
                : SL_MIN(SL_MIN(limit, e.last_stable), log_aborted_first_unreplicated(l));
 }
 
-// The segment with the tiered end, if all of it may go. Its index is in *at.
+// Returns the segment that holds the tiered end, with its index in *at, if all of it may be uploaded now. Otherwise returns NULL.
 static struct segment *next_segment(const struct tier *t, uint32_t *at)
 {
     const struct log *l = t->log;
@@ -63,7 +75,7 @@ bool tier_upload_is_due(const struct tier *t)
 }
 
 // ---- the segment --------------------------------------------------------------------------------------------------------------
-// NULL: the upload has no point any more. Else the caller is inside the log's gate, and holds the segment.
+// Enters the log's gate, and returns the segment with a reference; `leave` undoes both. Returns NULL if the upload is to be cancelled.
 static struct segment *enter(const struct upload *u)
 {
     struct tier *t = u->t;
@@ -84,7 +96,7 @@ static void leave(struct segment *s)
     gate_leave(&l->gate);
 }
 
-// `pos`: within the object.
+// Reads `n` bytes from position `pos` of the object, in pieces that the I/O scheduler paces.
 static int read_bytes(const struct upload *u, uint32_t pos, uint8_t *dst, uint32_t n)
 {
     struct iosched *sched = &u->t->env->logs->sched;
@@ -103,7 +115,7 @@ static int read_bytes(const struct upload *u, uint32_t pos, uint8_t *dst, uint32
 }
 
 // ---- the first pass -----------------------------------------------------------------------------------------------------------
-// Makes the window hold `n` bytes from `pos` on.
+// Makes the window, which begins at position `pos` of the object, hold at least `n` bytes.
 static int fill(struct upload *u, uint32_t pos, uint32_t n)
 {
     if (n <= u->window_n)
@@ -120,7 +132,9 @@ static int fill(struct upload *u, uint32_t pos, uint32_t n)
     return read_bytes(u, pos + had, u->window + had, n - had);
 }
 
-// The CRC covers neither the base offset nor the leader epoch. -ESTALE: the epoch is not the log's, and either may be wrong.
+// Checks a batch's CRC, and what that does not cover: its base offset and its leader epoch. Returns -EBADMSG if the batch is corrupt.
+// Returns -ESTALE if its epoch is not the log's, and the log's epochs are unchecked, so that either may be wrong. Once they are checked,
+// the batch's epoch is corrected instead.
 static int verify_batch(struct upload *u, uint32_t pos, uint8_t *batch, const struct batch_info *b)
 {
     int64_t last = batch_info_last_offset(b);
@@ -149,7 +163,8 @@ static int verify_batch(struct upload *u, uint32_t pos, uint8_t *batch, const st
     return 0;
 }
 
-// Whole batches from `pos` on, at least one. Returns their bytes, or -errno.
+// Verifies the batches of the block that begins at `pos`: as many as fit in the block size, and at least one. Returns their bytes, or
+// -errno.
 static int64_t measure_block(struct upload *u, uint32_t pos, struct tier_block *block)
 {
     uint32_t most = u->t->env->host->block_bytes, left = u->o.bytes - pos, n = 0;
@@ -194,7 +209,8 @@ static int scan_blocks(struct upload *u)
 }
 
 // ---- the footer ---------------------------------------------------------------------------------------------------------------
-// A transaction index that has nothing to say about the object needs no second reading of it.
+// Adds the aborted transactions to the footer. They are verified against the markers, which may read the segment once more, unless there
+// is no sign of a transaction in the object. `at_end` is the producer state at the object's end.
 static int take_aborted(struct upload *u, struct log *l, const struct producer_state *at_end)
 {
     struct tier_footer *f = &u->f;
@@ -225,7 +241,7 @@ static int take_producers(struct upload *u, struct log *l)
     return rc;
 }
 
-// No suspension.
+// Adds the log start, the leader epochs, and the topic's partition count and settings to the footer. No suspension.
 static int take_history(struct upload *u, struct log *l)
 {
     struct tier_footer *f = &u->f;
@@ -245,7 +261,7 @@ static int take_history(struct upload *u, struct log *l)
     return rc < 0 ? rc : f->settings ? 0 : -ENOMEM;
 }
 
-// Holds life_lock. 1: there is nothing to upload.
+// Step 1. The caller holds life_lock. Returns 1 if there is nothing to upload.
 static int prepare(struct upload *u)
 {
     struct log *l = u->t->log;
@@ -273,18 +289,19 @@ static int prepare(struct upload *u)
     return rc;
 }
 
-// After the first pass: a lost snapshot is rebuilt from batches that are known to be sound.
+// Step 3. It follows the first pass, so that a lost producer snapshot is rebuilt only from verified batches.
 static int describe(struct upload *u)
 {
     struct tier *t = u->t;
     struct log *l = t->log;
     if (!tier_lock(t, u->cuts))
         return -ECANCELED;
-    // The entries of markers below the local start are gone.
+    // Cancel if the first local offset has moved into the object, since the log forgets the aborted transactions below that offset, or if
+    // the epoch in the object's name is no longer the log's.
     int rc = log_local_start(l) > u->o.base || chain_epoch_at(&l->epochs, u->o.end - 1) != u->o.epoch
                  ? -ECANCELED
                  : 0;
-    // Compaction leaves such gaps, but so does a file that was cut short or deleted.
+    // The batches may end before the segment does. Compaction leaves such gaps, but so does a file that was truncated or deleted.
     bool gap = u->next < u->o.end && !u->compacted && !l->was_compacted && !SL_CANARY(TIER_GAP_ARCHIVED);
     if (!rc && gap && t->env->owner->lacks(l, u->next, u->o.end))
         rc = -ENODATA;
@@ -306,6 +323,7 @@ static int finish_footer(struct upload *u)
 }
 
 // ---- the second pass ----------------------------------------------------------------------------------------------------------
+// Writes the corrected leader epochs into the `n` bytes that are about to be sent, as the first pass did for the CRCs and the MD5.
 static void mend(const struct upload *u, uint8_t *dst, size_t n)
 {
     for (const struct mended *m = u->mended; m < u->mended + u->mended_n; m++) {
@@ -317,6 +335,7 @@ static void mend(const struct upload *u, uint8_t *dst, size_t n)
     }
 }
 
+// The PUT's source: produces the next `n` bytes of the object, first the batches and then the footer.
 static int read_next(void *arg, uint8_t *dst, size_t n)
 {
     struct upload *u = arg;
@@ -367,7 +386,7 @@ static int upload(struct upload *u, struct bucket_why *why)
 static int upload_failed(const struct upload *u, int rc, const struct bucket_why *why)
 {
     static const char WHAT[] = "uploading a segment";
-    if (rc == -ESTALE) { // it begins again, with epochs that are known to be right
+    if (rc == -ESTALE) { // correct the log's epochs, and begin the upload again
         rc = tier_check_epochs(u->t);
         return rc ? rc : 1;
     }

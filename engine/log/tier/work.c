@@ -1,4 +1,18 @@
-// This file opens and closes a shard's tiered logs, and schedules the work on them.
+// Opens and closes a shard's tiered logs, and schedules all background work on them. The work itself is in the other files of this
+// folder.
+//
+// Once in each remote.log.manager.task.interval.ms a *round* visits every log. It checks retention (expire.c), and queues the jobs that
+// are due. If a leader has chosen a new log start, the round waits for current metadata, and applies the choice only if the broker still
+// leads with the same settings (T6). Events such as a change of role queue jobs too.
+//
+// Each log has four jobs, and each kind of job has its own queue and worker fibers, so that a store that hangs holds up no local work:
+//   TIER_LOCAL   updates the log start and the file sluice.tier (start.c)
+//   TIER_URGENT  gets from the store what a log needs before it can be served (join.c)
+//   TIER_REMOTE  lists the store, uploads one segment, and removes local segments (list.c, upload.c, expire.c)
+//   TIER_SWEEP   deletes expired objects (sweep.c)
+//
+// A job that fails is tried again after a random, growing pause, of at most the task interval. A log may be closed while its jobs wait
+// for the store: its struct tier stays until the last fiber has released it.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>
@@ -6,7 +20,9 @@
 
 #include "engine/base/time_units.h"
 
+// The bounds of a failed job's backoff, and the number of rounds within which a partition is listed after a failed PUT.
 enum { RETRY_FIRST_MS = 100, RETRY_MOST_MS = 20000, LATE_ROUNDS = 8 };
+// The most fibers that work on each queue of a shard.
 static const uint32_t WORKERS[TIER_WORKS] = {
     [TIER_LOCAL] = 4, [TIER_URGENT] = 16, [TIER_REMOTE] = 12, [TIER_SWEEP] = 4};
 
@@ -58,7 +74,9 @@ int tier_failed(const struct tier *t, int rc, const char *what, const char *why)
 }
 
 // ---- remote work ------------------------------------------------------------------------------------------------------------
-// A follower lists all once, which shows whether its epochs fit its remote records (T19), and whether it can trust marks (T22).
+// Whether all of the partition's objects are to be listed. A leader lists after its election, and then at doubling intervals. A follower
+// lists once if it has remote records, to check its leader epochs against them (T19). It also lists once if it has to find out whether
+// the store has another history (T22, T23).
 static bool must_relist(const struct tier *t)
 {
     const struct log *l = t->log;
@@ -86,7 +104,8 @@ static void queue_unless_backing_off(struct tier *t, enum tier_work work)
         tier_queue(t, work);
 }
 
-// A request of an earlier leader may land at any time, most likely soon.
+// Lists all objects, and doubles the interval to the next such listing, up to a day. A PUT of an earlier leader may land at any time, but
+// most likely soon.
 static int relist(struct tier *t)
 {
     int rc = tier_list(t, 0);
@@ -100,14 +119,15 @@ static int relist(struct tier *t)
     return 0;
 }
 
-// An object that could not be read may have been removed since.
+// Compares an object with the log (trust.c). After a failure it lists first: an object that could not be read may have been removed
+// since.
 static int match(struct tier *t)
 {
     int rc = t->jobs[TIER_REMOTE].failures ? tier_list(t, log_local_start(t->log)) : 0;
     return rc || !tier_match_is_due(t) ? rc : tier_match(t);
 }
 
-// One object at a time: then the other partitions have their turn.
+// The TIER_REMOTE job. It uploads one object at most, and then queues itself again, so that the other partitions have their turn.
 static int work_remotely(struct tier *t)
 {
     int rc = must_relist(t) ? relist(t) : 0;
@@ -131,6 +151,7 @@ static int work_remotely(struct tier *t)
 }
 
 // ---- queues -----------------------------------------------------------------------------------------------------------------
+// Queues the log's jobs that are due.
 static void wake(struct tier *t)
 {
     tier_update_hold(t);
@@ -150,6 +171,7 @@ static void retry_due(struct timer *timer)
         wake(t);
 }
 
+// Sets the timer for a job that has failed. The pause is random, so that the partitions do not all return to the store at once.
 static void retry_later(struct tier_job *j)
 {
     struct tier_env *env = j->t->env;
@@ -226,7 +248,7 @@ void tier_queue(struct tier *t, enum tier_work work)
 }
 
 // ---- rounds -----------------------------------------------------------------------------------------------------------------
-// `fn` may suspend, and logs may come and go meanwhile.
+// Calls `fn` for each open log. `fn` may suspend, and logs may be opened and closed meanwhile.
 static void for_each(struct tier_env *env, void (*fn)(struct tier *t, bool *flag), bool *flag)
 {
     struct list_node *n = env->tiers.next;
@@ -242,6 +264,7 @@ static void for_each(struct tier_env *env, void (*fn)(struct tier *t, bool *flag
     }
 }
 
+// The first half of a round, for one log. Sets *any if the log has records to expire.
 static void decide(struct tier *t, bool *any)
 {
     (void)tier_local_failed(t, tier_decide(t), 0, "checking retention");
@@ -252,6 +275,8 @@ static void decide(struct tier *t, bool *any)
     wake(t);
 }
 
+// The second half: moves the log start to expire_to. *present says that the metadata is newer than that choice. Without this check an
+// isolated leader could expire records by a retention that was raised meanwhile (T6).
 // NOLINTNEXTLINE(readability-non-const-parameter): for_each's type
 static void expire(struct tier *t, bool *present)
 {
@@ -349,7 +374,8 @@ void tier_env_stop(struct log_env *logs)
         bucket_port_cancel(env->port);
 }
 
-// The leaders of a failed directory will never look at the store, so the other directories must not wait for that (T23).
+// After a broker's start, its deletions wait until each leader has checked the store (T23). The leaders of a failed directory never will,
+// so this ends the wait for them.
 void tier_env_fail(struct log_env *logs)
 {
     list_foreach(n, &logs->tier->tiers)
@@ -363,7 +389,7 @@ bool tier_env_is_busy(const struct log_env *logs)
     return logs->tier->fibers > 0;
 }
 
-// Those that are left belong to fibers that the simulator has killed.
+// A struct tier that is still listed here belongs to a fiber that the simulator has killed.
 void tier_env_destroy(struct log_env *logs)
 {
     struct tier_env *env = logs->tier;
@@ -405,7 +431,8 @@ static struct tier *tier_new(struct tier_env *env, struct log *l)
     return t;
 }
 
-// Its followers have matched its end, so switching tiering on must not move that to the store's (T11).
+// An empty tiered leader normally continues at the end of the store's records (T11). One that has led with tiering off must not do so
+// when tiering is switched on, because its followers have matched its end.
 static void confirm_untiered_leader(struct tier *t)
 {
     const struct log *l = t->log;
@@ -414,7 +441,8 @@ static void confirm_untiered_leader(struct tier *t)
         tier_confirm(t->log);
 }
 
-// Only a topic that keeps remote records asks the store. Switching tiering off deletes them, unless uploads are disabled (T18).
+// Recovery has only inferred the log start, from the first segment. If the topic may have remote records, the start becomes `unknown`
+// until the store supplies it. Otherwise it stands: switching tiering off deletes remote records, unless uploads are disabled (T18).
 static void settle_inferred_start(struct log *l)
 {
     l->start_inferred = false;
@@ -427,7 +455,8 @@ void tier_open(struct log *l, bool known_local)
     struct tier_env *env = l->env->tier;
     if (gate_is_closed(&l->gate))
         return;
-    // A replica that is newer than the end of tiering has no file, and may be the leader that has to sweep.
+    // A replica that was created after tiering was switched off has no sluice.tier, but may become the leader that must delete the
+    // objects.
     if (!l->tier && (l->cfg.tiered || l->cfg.was_tiered) && env->port)
         tier_state_create(l, false);
     if (l->start_inferred && !l->cfg.provisional && env->port)
@@ -472,7 +501,7 @@ void tier_lead(struct log *l, bool leads)
     struct tier *t = tier_of(l);
     if (!t || (leads == t->leads && (!leads || t->led_epoch == l->leader_epoch)))
         return;
-    // Nothing was written in this epoch yet (T13).
+    // A standalone broker without sluice.tier trusts the objects of earlier epochs. It has written none in this epoch yet (T13).
     if (t->led_epoch < 0 && !l->tier->has_file && !t->shares_log)
         l->tier->file.epoch = l->leader_epoch - 1;
     t->leads = leads;
