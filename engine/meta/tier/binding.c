@@ -1,4 +1,7 @@
-// See binding.h.
+// Reads and writes the *binding*, the text file in which a node remembers its remote store and its cluster's name there. binding.h has
+// the format. This file also searches the log directories for the embedded store, which is used if sluice.tier.url is empty.
+//
+// The binding is only a hint, so a file that cannot be read counts as empty, and lines that cannot be parsed are ignored.
 #include "engine/meta/tier/binding.h"
 
 #include "engine/base/path_sizes.h"
@@ -11,6 +14,7 @@
 
 enum { FILE_MAX = 64 << 10 };
 
+// Trailing slashes are dropped, so that they do not make a store look new. Line breaks are replaced, so that the name fits in one line.
 void tier_store_name(const struct config *cfg, const struct bucket *b, char out[TIER_STORE_NAME_MAX])
 {
     const char *url = bucket_name(b), *endpoint = cfg_str(cfg, CFG_SLUICE_TIER_S3_ENDPOINT);
@@ -23,7 +27,7 @@ void tier_store_name(const struct config *cfg, const struct bucket *b, char out[
         *c = '?';
 }
 
-// The value of a line of `*n` bytes that has this key, with its length in *n; else NULL.
+// If the line of *n bytes begins with `key`, returns the rest, and sets *n to the length of that. Otherwise returns NULL.
 static const char *value_of(const char *line, const char *key, size_t *n)
 {
     if (strncmp(line, key, strlen(key)) != 0)
@@ -73,6 +77,7 @@ int tier_binding_save(const struct config *cfg, const struct tier_binding *b)
     return fio_write_file(path, text, (size_t)n);
 }
 
+// Prints dir/name to `path`. Returns 0 if that exists, or -errno.
 static int look_for(const char *dir, const char *name, char path[SL_PATH_BYTES])
 {
     struct io_stat st;
@@ -99,6 +104,7 @@ int tier_own_find(const struct config *cfg, const char *name, char out[SL_PATH_B
     return found ? found : failure;
 }
 
+// While the remembered directory is offline the path stays there, so that no second, empty store is begun in another directory.
 void tier_embedded_find(const struct config *cfg, char out[SL_PATH_BYTES])
 {
     const struct cfg_list *dirs = cfg_list(cfg, CFG_LOG_DIRS);

@@ -1,4 +1,10 @@
-// See catalog.h.
+// Encodes, lists, reads and writes the *catalog*: the objects under CLUSTER/writers/ in the remote store. They are *claims*, each of
+// which says that a cluster (an *owner*) writes to this folder, and *descriptions* of topics, from which a restore takes partition counts
+// and settings. catalog.h has the keys and the layout; keeper.c decides what to write.
+//
+// A description's key has its sequence number and its CRC, so one listing shows which description counts and whether it is current. A key
+// is accepted only if printing its parsed fields gives the same text, and other keys are ignored. A failed listing leaves the catalog
+// empty. Content that does not match the CRC in its key is returned as -EBADMSG.
 #include "engine/meta/tier/catalog.h"
 
 #include "engine/base/bytes.h"
@@ -15,6 +21,7 @@
 #define MAGIC   "SLUICETD"
 #define AREA    "writers"
 #define UNKNOWN "unknown"
+// HEADER and DESCRIPTION_MAX are sizes in bytes. TAIL_MAX is the size of a key's last part, /SEQUENCE-OFFSET-CRC, with its NUL.
 enum { HEADER = 32, VERSION = 1, FLAG_TIERED = 1, DESCRIPTION_MAX = 16 << 20, TAIL_MAX = 52 };
 
 // ---- a description --------------------------------------------------------------------------------------------------------
@@ -33,7 +40,7 @@ void tier_description_encode(const struct tier_description *d, struct sbuf *out)
 
 int tier_description_decode(const uint8_t *p, size_t n, struct tier_description *out)
 {
-    size_t ends = 0;
+    size_t ends = 0; // the NULs in the settings: two for each key and value
     if (n < HEADER || n > DESCRIPTION_MAX || memcmp(p, MAGIC, strlen(MAGIC)) != 0)
         return -EBADMSG;
     if (be16_load(p + 8) != VERSION)
@@ -122,7 +129,8 @@ static int on_name(void *arg, const char *name, uint64_t bytes)
     return 0;
 }
 
-// A total order, so that all brokers keep the same description when they delete the others.
+// Sorts by topic id, and then the newest first. The order is total, so that all brokers keep the same description when they delete the
+// others.
 static int by_topic_and_age(const void *a, const void *b)
 {
     const struct catalog_entry *x = a, *y = b;

@@ -1,4 +1,12 @@
-// See foreign.h.
+// Fails the startup if Apache Kafka has moved records of a partition to its own remote storage, which Sluice cannot read (foreign.h).
+//
+//   1. The metadata log is scanned for the topics with remote.storage.enable=true.
+//   2. For each partition of those, the first local segment is compared with the log start offset in log-start-offset-checkpoint.
+//   3. If the segment begins later, the records between are remote, and startup fails with advice on how to save them.
+//
+// A partition passes if Sluice itself has tiered it, or if its topic was deleted. Where the files leave doubt, traces of Kafka's tiered
+// storage decide: the topic __remote_log_metadata, or the directory remote-log-index-cache. Nothing is written, and files that cannot be
+// read are left to recovery.
 #include "engine/meta/tier/foreign.h"
 
 #include "engine/base/canary.h"
@@ -19,6 +27,7 @@
 #include <string.h>
 
 // ---- topics with remote.storage.enable=true ---------------------------------------------------------------------------------
+// What the metadata log says. `v` has the names of the tiered topics.
 struct topics {
     struct {
         char name[TEXT_TOPIC_MAX + 1];
@@ -26,10 +35,11 @@ struct topics {
     uint32_t n, cap;
     struct sl_uuid *ids; // of all topics that exist
     uint32_t ids_n, ids_cap;
-    bool kafka_tiers; // there are traces of its tiered storage
+    bool kafka_tiers; // there are traces of Kafka's tiered storage
     struct arena decode;
 };
 
+// Returns the index of the tiered topic `name`, or t->n.
 static uint32_t find(const struct topics *t, struct kp_str name)
 {
     uint32_t i = 0;
@@ -38,7 +48,8 @@ static uint32_t find(const struct topics *t, struct kp_str name)
     return i;
 }
 
-static int mark(struct topics *t, struct kp_str name, bool tiered)
+// Adds the topic to the tiered ones, or removes it.
+static int set_tiered(struct topics *t, struct kp_str name, bool tiered)
 {
     uint32_t i = find(t, name);
     if (!tiered && i < t->n)
@@ -65,7 +76,7 @@ static int add_topic(struct topics *t, const struct kp_topic_record *topic)
         return -ENOMEM;
     t->ids[t->ids_n++] = topic->topic_id;
     t->kafka_tiers |= kp_str_eq(topic->name, KP_STR_LIT("__remote_log_metadata"));
-    return mark(t, topic->name, false); // a recreated topic does not inherit settings
+    return set_tiered(t, topic->name, false); // a recreated topic does not inherit settings
 }
 
 // A record begins with its frame version, type and version, one byte each for these types.
@@ -91,13 +102,14 @@ static int on_record(void *arg, const uint8_t *p, size_t n)
     // Kafka accepts only true and false, in any case and with blanks around them.
     bool on = c.value.n > 0 &&
               (memchr(c.value.p, 't', (size_t)c.value.n) || memchr(c.value.p, 'T', (size_t)c.value.n));
-    return mark(t, c.resource_name, on);
+    return set_tiered(t, c.resource_name, on);
 }
 
 // ---- their partitions -------------------------------------------------------------------------------------------------------
 struct scan {
     const struct topics *topics;
-    struct offset_checkpoint *v; // partitions of these topics in `dir`
+    // The tiered topics' partitions in one log directory; `offset`: the first segment's base, or -1.
+    struct offset_checkpoint *v;
     uint32_t n, cap;
 };
 
@@ -127,7 +139,7 @@ static int on_segment(void *arg, const struct io_dirent *e)
     return 0;
 }
 
-// A crash may leave the directories of a deleted topic, which no checkpoint file names.
+// Whether the partition directory `dir` belongs to a deleted topic. A crash may leave such directories, which no checkpoint file names.
 static bool is_deleted(const struct topics *t, const char *dir)
 {
     char path[SL_PATH_BYTES];
@@ -141,8 +153,9 @@ static bool is_deleted(const struct topics *t, const char *dir)
     return known && find_id(t, &id) == t->ids_n;
 }
 
-// Whether Sluice has tiered it: then its log start does not depend on the journal, or on the directory that it was moved from. As long
-// as all of its records were local, Kafka may have run on it since.
+// Whether Sluice has tiered the partition in `dir`, as its file sluice.tier shows. That file then holds the log start, whatever the
+// checkpoint file says. But while all records were local, Kafka may have run on the directory since. So with traces of Kafka's tiering,
+// the file counts only if it says that records are remote.
 static bool is_ours(const struct topics *t, const char *dir)
 {
     char path[SL_PATH_BYTES];
@@ -164,13 +177,13 @@ static bool has_entry(const char *dir, const char *name)
     return !fio_stat(path, &st);
 }
 
-// Sluice ran here last, and its journal was removed. The checkpoint files are then older than the segments.
+// Whether Sluice ran here last, and its journal was removed. The checkpoint files are then older than the segments, and prove nothing.
 static bool has_lost_journal(const struct topics *t, const char *dir)
 {
     return !t->kafka_tiers && has_entry(dir, JOURNAL_FLAG) && !SL_CANARY(TIER_CRASH_IS_KAFKAS);
 }
 
-// Kafka refuses data format 5, so it has not run here.
+// Whether the log directory has data format 5, which Sluice sets when records leave it. Kafka refuses that, so it has not run here since.
 static bool has_tiered_format(const char *dir)
 {
     char path[SL_PATH_BYTES];
@@ -184,7 +197,8 @@ static bool has_tiered_format(const char *dir)
     return known && m.tiered && !SL_CANARY(TIER_TAKEN_FOR_KAFKAS);
 }
 
-// Kafka checkpoints the log start offset of every tiered partition, and takes 0 where it has not yet.
+// Steps 2 and 3, for one log directory. Kafka checkpoints the log start offset of every tiered partition, and assumes 0 where it has not
+// done so yet.
 static int check_dir(const struct topics *topics, const char *dir, char *err, size_t cap)
 {
     struct scan s = {.topics = topics};
@@ -197,9 +211,9 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
         int64_t start = points_find(&starts, p->topic, p->partition);
         if (start < 0 && !topics->kafka_tiers && !SL_CANARY(TIER_TAKEN_FOR_KAFKAS) &&
             !SL_CANARY(TIER_CRASH_IS_KAFKAS))
-            continue; // it was recalled, and then moved by hand, or the checkpoint file was removed
+            continue; // `sluice tier recall` and a move by hand, or a removed checkpoint file, explain this
         if (start < 0 && log_is_marked(dir, p->topic, p->partition) > 0)
-            continue; // a move of ours left it, and the last run did not serve it
+            continue; // Sluice left this copy in a move between log directories, and did not serve it
         start = SL_MAX(start, (int64_t)0);
         snprintf(path, sizeof(path), "%s/%s-%d", dir, p->topic, p->partition);
         (void)fio_listdir(path, on_segment, &p->offset);

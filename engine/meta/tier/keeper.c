@@ -1,4 +1,23 @@
-// See keeper.h. An image does not outlast a request, so the fiber copies what it needs from one before it makes any.
+// The keeper: one fiber in each broker that decides whether the remote store may be used, and keeps a description of each tiered topic
+// there for `sluice tier restore`. Its decision is the store's *standing*, in tier_host.standing, which the shards obey.
+//
+// Several clusters may have one cluster id, and so one folder in the store. Each therefore has a second name, its *owner*, and writes a
+// *claim*, an empty object with that name, before it uploads. Claims and descriptions form the *catalog* (catalog.h). The broker
+// remembers the store's name and its owner in a local file, the *binding* (binding.h).
+//
+// The fiber runs a *round* at startup, when a tiered topic has changed, and every ROUNDS_MAX task intervals:
+//   1. List the catalog, and compute from the metadata what the descriptions should be.
+//   2. Check that this is the broker's own store (T17): it has the remembered name and claim, or else shows some of the broker's remote
+//      records, if there are any. If not, the standing is CHANGED, and the store is not used. Otherwise it may be read: UNCLAIMED.
+//   3. Find this cluster's claim, or write one (T16). If the folder describes only another cluster's topics, the standing is FOREIGN, and
+//      nothing is uploaded. With a claim it is OWNED, and uploads begin.
+//   4. Write each description that differs from the listed one, and delete those that it supersedes (T20).
+//
+// If a request to the store fails, the standing stays as it is, and the round is repeated after a backoff of up to 5 s. CHANGED and
+// FOREIGN are logged and shown in a gauge. They are checked again in every task interval, so the operator's fix needs no restart.
+//
+// A pointer into the metadata image is not valid across a request, so the fiber first copies what it needs. The keeper's port to the
+// store also serves the watch for a running copy of this broker (runs.h), which this file starts and stops.
 #include "engine/meta/tier/keeper.h"
 
 #include "engine/base/canary.h"
@@ -16,48 +35,53 @@
 #include <stdio.h>
 
 enum { ROUNDS_MAX = 120 }; // task intervals between two listings at most: an hour by default
+// The fiber checks for due work at least every TICK_NS. After a failed round it sleeps for a backoff between the other two.
 static const uint64_t TICK_NS = 2000 * MS, RETRY_FIRST_NS = 20 * MS, RETRY_MOST_NS = 5000 * MS;
-// For each described topic: so long a new image waits for the next tick, which keeps a burst of them from filling the reactor.
+// After collect_wanted, a new metadata image does not wake the fiber for REST_NS times the number of described topics. Each image costs a
+// pass over all topics, and a burst of images must not fill the reactor.
 static const uint64_t REST_NS = 10000;
 
-// A log with remote records.
+// A log that had remote records at startup. The right store must show some of them.
 struct expected {
     struct sl_uuid topic;
     int32_t partition;
-    int64_t local_start;
-    bool if_tiered; // its start is inferred
+    int64_t local_start; // the log's first local offset; the remote records lie below it
+    bool if_tiered;      // its log start is only inferred, so it counts only if its topic is tiered
 };
 
-// A topic as the store should describe it. Its content is at `at` in tier_keeper.contents. It has a sequence once it is written.
+// A topic's description as the store should have it.
 struct wanted {
-    struct catalog_entry e;
-    size_t at;
+    struct catalog_entry e; // its key; e.sequence is 0 unless this round has written it
+    size_t at;              // the byte position of its content in tier_keeper.contents
 };
 
 struct tier_keeper {
     struct meta *m;
     struct tier_host *host;
-    char store[TIER_STORE_NAME_MAX];
-    struct tier_binding known; // as in the file
-    struct sl_uuid owner;
+    char store[TIER_STORE_NAME_MAX]; // the name of the configured store
+    struct tier_binding known;       // what the binding file says
+    struct sl_uuid owner;            // this cluster's owner in the store; zero: none yet
     struct expected *expected;
     struct wanted *wanted;
     uint32_t expected_n, expected_cap, wanted_n, wanted_cap;
-    // Only this broker can reach it, and Kafka refuses its directory: so it gets no claim and no descriptions.
+    // The store lies in a log directory. Only this broker can reach it, and Kafka refuses that directory, so the store gets no
+    // claim and no descriptions.
     bool embedded;
-    bool expects_topics; // the store must have some topic of the metadata
-    struct sbuf contents, settings;
-    struct tier_catalog catalog;
-    uint64_t digest, described; // of `wanted`; of what the last complete round has left in the store
-    uint64_t version;           // of the image that `wanted` is from
+    bool expects_topics; // after a restore or a lost claim, the store must show some topic of the metadata
+    struct sbuf contents, settings; // the contents of all of `wanted`; scratch space for one topic's settings
+    struct tier_catalog catalog;    // as last listed
+    uint64_t digest, described;     // a hash of `wanted`; its value after the last successful round
+    uint64_t version;               // the version of the metadata image that `wanted` is from
+    // Three times, in ns on the reactor's clock: from when a new image wakes the fiber (see REST_NS), when the next round is due even
+    // without a change, and when a FOREIGN store is next searched for this cluster's objects. retry_ns is the backoff; 0 after a success.
     uint64_t rested, list_due, search_due, retry_ns;
     struct bucket_port *port;
-    struct tier_runs *runs; // which use the port too
-    struct fiber *fiber;
-    struct fiber_wait running;
-    struct timer timer;
-    bool asleep, woken;
-    struct bucket_why why;
+    struct tier_runs *runs;    // the watch for a copy of this broker, which uses `port` too; may be NULL
+    struct fiber *fiber;       // NULL before its start and after its end
+    struct fiber_wait running; // tier_keeper_stop waits on this for the fiber's end
+    struct timer timer;        // ends the fiber's sleep
+    bool asleep, woken;        // the fiber is parked between two rounds; its wake-up is under way
+    struct bucket_why why;     // why the last request failed
 };
 
 static const char *cluster_id(const struct tier_keeper *k)
@@ -70,6 +94,7 @@ static const struct meta_topic *find_topic(const struct tier_keeper *k, const st
     return meta_find_topic_id(&k->m->image->pub, id);
 }
 
+// Whether the topic is this cluster's: it exists, or was deleted recently.
 static bool has_topic(const void *keeper, const struct sl_uuid *id)
 {
     const struct tier_keeper *k = keeper;
@@ -77,7 +102,8 @@ static bool has_topic(const void *keeper, const struct sl_uuid *id)
 }
 
 // ---- what the metadata says -----------------------------------------------------------------------------------------------
-static void want(struct tier_keeper *k, const struct meta_topic *t)
+// Encodes the topic's description, and adds it to `wanted` and to the digest.
+static void add_wanted(struct tier_keeper *k, const struct meta_topic *t)
 {
     struct wanted w = {.e = {.id = t->id, .offset = SL_MAX(k->m->image->pub.offset, INT64_C(0))},
                        .at = k->contents.len};
@@ -103,8 +129,9 @@ static void want(struct tier_keeper *k, const struct meta_topic *t)
     k->wanted[k->wanted_n++] = w;
 }
 
-// A topic stays described when its tiering is switched off, or a restore would bring its old settings back.
-static void collect(struct tier_keeper *k)
+// Rebuilds `wanted` from the current metadata image. A topic stays described when its tiering is switched off, or a restore would bring
+// its old settings back.
+static void collect_wanted(struct tier_keeper *k)
 {
     const struct meta_image *img = &k->m->image->pub;
     k->version = img->version;
@@ -116,19 +143,21 @@ static void collect(struct tier_keeper *k)
         bool tiered = t->config->remote_storage_enable && !t->internal;
         if ((tiered || t->config->remote_log_delete_on_disable || catalog_find(&k->catalog, &t->id)) &&
             t->partitions_n && topic_name_ok(t->name, t->name_len))
-            want(k, t);
+            add_wanted(k, t);
     }
     k->rested = reactor_now(k->m->r) + k->wanted_n * REST_NS;
 }
 
 // ---- searching the store --------------------------------------------------------------------------------------------------
+// A listing that ends at the first name that it is looking for.
 struct search {
     const struct tier_keeper *k;
-    int64_t below;
+    int64_t below; // for on_partition_name: only objects that begin below this offset count
     bool found;
 };
 
-// Expiry leaves a mark, so a partition that had remote records always has a name.
+// Looks for an object with remote records, or for a *mark*, the empty object that an expiry leaves. So a partition that ever had remote
+// records always has one of the two.
 static int on_partition_name(void *arg, const char *name, uint64_t bytes)
 {
     struct search *s = arg;
@@ -155,7 +184,8 @@ static int on_topic_name(void *arg, const char *name, uint64_t bytes)
     return s->found;
 }
 
-// These three return 1, 0 or a -errno. Whether the store has remote records of this broker, or none are left to look for.
+// Returns 1 if the store shows remote records of some log in `expected`, or none of those logs is left to look for. Otherwise returns 0,
+// or -errno.
 static int has_expected_records(struct tier_keeper *k)
 {
     bool any = false;
@@ -174,6 +204,7 @@ static int has_expected_records(struct tier_keeper *k)
     return !any;
 }
 
+// Returns 1 if the store has an object of any topic in `wanted`, 0 if not, or -errno.
 static int has_own_objects(struct tier_keeper *k)
 {
     for (const struct wanted *w = k->wanted; w < k->wanted + k->wanted_n; w++) {
@@ -187,7 +218,8 @@ static int has_own_objects(struct tier_keeper *k)
     return 0;
 }
 
-// Objects of a topic that neither the metadata nor a description has: an older release wrote them, in this cluster or another.
+// Returns 1 if the store has objects of a topic that neither the metadata nor a description has, 0 if not, or -errno. An older release
+// wrote such objects, in this cluster or another.
 static int has_unknown_objects(struct tier_keeper *k)
 {
     struct search s = {.k = k};
@@ -198,7 +230,7 @@ static int has_unknown_objects(struct tier_keeper *k)
 }
 
 // ---- the standing ---------------------------------------------------------------------------------------------------------
-static void report(const struct tier_keeper *k)
+static void update_gauges(const struct tier_keeper *k)
 {
     struct metrics *metrics = reactor_metrics(k->m->r);
     if (!metrics)
@@ -208,7 +240,8 @@ static void report(const struct tier_keeper *k)
     metric_set(metrics, METRIC_TIER_STORE_FAILING, bucket_is_failing(k->host->bucket));
 }
 
-static void stand(struct tier_keeper *k, enum tier_standing standing)
+// Publishes the standing to the shards, and logs an error, at most once a minute, if it refuses the store.
+static void set_standing(struct tier_keeper *k, enum tier_standing standing)
 {
     bool same = !*k->known.store || !strcmp(k->known.store, k->store);
     if (standing == TIER_STORE_CHANGED)
@@ -230,17 +263,19 @@ static void stand(struct tier_keeper *k, enum tier_standing standing)
     if (standing != k->host->standing)
         tier_runs_wake(k->runs);
     k->host->standing = standing;
-    report(k);
+    update_gauges(k);
 }
 
-// T17. `own`: what the catalog says.
+// Step 2. Returns 1 if this is the store that has the broker's remote records, 0 if it is another one, or -errno (T17). `own` is this
+// cluster's owner according to the catalog, or zero if the catalog does not know this cluster.
 static int is_own_store(struct tier_keeper *k, const struct sl_uuid *own)
 {
     bool claimed = !sl_uuid_is_zero(&k->known.owner) && catalog_has_claim(&k->catalog, &k->known.owner);
     enum tier_standing was = k->host->standing;
     if ((claimed && !strcmp(k->known.store, k->store)) || SL_CANARY(TIER_CHANGED_STORE))
         return 1;
-    // A claim that vanishes under a running broker is a mount that is gone, or a lifecycle rule.
+    // If the claim vanishes under a running broker, a mount is gone or a bucket's lifecycle rule has deleted it. The store must then show
+    // this cluster's topics again.
     k->expects_topics |=
         !k->embedded && was == TIER_STORE_OWNED && !catalog_has_claim(&k->catalog, &k->owner);
     int found = was <= TIER_STORE_CHANGED ? has_expected_records(k) : 1;
@@ -249,7 +284,8 @@ static int is_own_store(struct tier_keeper *k, const struct sl_uuid *own)
     return found;
 }
 
-// T16: whether a folder without a claim of this cluster may get one.
+// Returns 1 if this cluster, which the catalog does not know, may claim the folder; 0 if not; or -errno. It may if the folder describes
+// no topics, or has objects of this cluster's topics (T16). A search in vain is repeated only every ROUNDS_MAX task intervals.
 static int may_claim(struct tier_keeper *k)
 {
     uint64_t now = reactor_now(k->m->r);
@@ -263,6 +299,7 @@ static int may_claim(struct tier_keeper *k)
     return found;
 }
 
+// Returns the owner for a new claim: the remembered one, or else one that is derived from the lowest id of the topics in `wanted`.
 static struct sl_uuid choose_owner(const struct tier_keeper *k)
 {
     struct sl_uuid lowest = k->wanted[0].e.id;
@@ -272,6 +309,8 @@ static struct sl_uuid choose_owner(const struct tier_keeper *k)
     return sl_uuid_is_zero(&k->known.owner) ? catalog_owner_of(&lowest) : k->known.owner;
 }
 
+// Writes the claim. If the folder has objects of unknown topics, a claim of the owner "unknown" is written first, so that the tools do
+// not take those topics for this cluster's.
 static int claim(struct tier_keeper *k, const struct sl_uuid *owner)
 {
     static const struct sl_uuid unknown;
@@ -292,8 +331,8 @@ static int claim(struct tier_keeper *k, const struct sl_uuid *owner)
     return 0;
 }
 
-// On a full disk the uploads have to go on without the file.
-static void remember(struct tier_keeper *k)
+// Writes the binding file if the store or the owner has changed. A failure is only logged: on a full disk the uploads have to go on.
+static void save_binding(struct tier_keeper *k)
 {
     struct tier_binding now = {.owner = k->owner};
     if (!k->known.restored && sl_uuid_eq(&k->known.owner, &k->owner) && !strcmp(k->known.store, k->store))
@@ -307,13 +346,14 @@ static void remember(struct tier_keeper *k)
         k->known = now;
 }
 
+// Step 3. `own` is as for is_own_store. A broker that is read-only, or has no topic to describe, writes no claim.
 static int settle_owner(struct tier_keeper *k, struct sl_uuid own)
 {
     bool writes = !k->host->read_only && !k->embedded && k->wanted_n;
     if (sl_uuid_is_zero(&own) && writes) {
         int allowed = may_claim(k);
         if (!allowed)
-            stand(k, TIER_STORE_FOREIGN);
+            set_standing(k, TIER_STORE_FOREIGN);
         if (allowed <= 0)
             return allowed;
         own = choose_owner(k);
@@ -324,25 +364,27 @@ static int settle_owner(struct tier_keeper *k, struct sl_uuid own)
         return rc;
     k->owner = sl_uuid_is_zero(&own) ? k->known.owner : own;
     k->expects_topics = false;
-    stand(k, writes || claimed || k->embedded ? TIER_STORE_OWNED : TIER_STORE_UNCLAIMED);
-    remember(k);
+    set_standing(k, writes || claimed || k->embedded ? TIER_STORE_OWNED : TIER_STORE_UNCLAIMED);
+    save_binding(k);
     return 0;
 }
 
-static int settle(struct tier_keeper *k)
+// Steps 2 and 3. Returns 0 once the standing is decided, also if it refuses the store, or -errno.
+static int decide_standing(struct tier_keeper *k)
 {
     struct sl_uuid own = catalog_own(&k->catalog, &k->known.owner, has_topic, k);
     int found = is_own_store(k, &own);
     if (!found)
-        stand(k, TIER_STORE_CHANGED);
+        set_standing(k, TIER_STORE_CHANGED);
     if (found <= 0)
         return found;
     if (k->host->standing <= TIER_STORE_CHANGED) // reads do not wait for a claim that the store may refuse
-        stand(k, TIER_STORE_UNCLAIMED);
+        set_standing(k, TIER_STORE_UNCLAIMED);
     return settle_owner(k, own);
 }
 
 // ---- descriptions (T20) ---------------------------------------------------------------------------------------------------
+// Whether the listed description `e`, which may be NULL, has the wanted content and this cluster's owner.
 static bool is_current(const struct tier_keeper *k, const struct wanted *w, const struct catalog_entry *e)
 {
     if (e && SL_CANARY(TIER_DESCRIBED_ONCE))
@@ -350,7 +392,8 @@ static bool is_current(const struct tier_keeper *k, const struct wanted *w, cons
     return e && e->crc == w->e.crc && e->bytes == w->e.bytes && sl_uuid_eq(&e->owner, &k->owner);
 }
 
-// A description of a later offset is from a broker that is ahead, or from before a restore, which begins a new metadata log.
+// Whether this broker's metadata may be older than a listed description that differs. A description with a later metadata offset is
+// either from a broker that is ahead, or from before a restore, which begins a new metadata log.
 static bool may_lag(const struct tier_keeper *k)
 {
     for (const struct wanted *w = k->wanted; w < k->wanted + k->wanted_n; w++) {
@@ -361,6 +404,7 @@ static bool may_lag(const struct tier_keeper *k)
     return false;
 }
 
+// Writes the description under the next sequence number, unless the listed one is current, or the topic was deleted meanwhile.
 static int describe(struct tier_keeper *k, struct wanted *w)
 {
     const struct catalog_entry *e = catalog_find(&k->catalog, &w->e.id);
@@ -371,7 +415,8 @@ static int describe(struct tier_keeper *k, struct wanted *w)
     return catalog_put(k->port, cluster_id(k), &w->e, k->contents.data + w->at, &k->why);
 }
 
-// A store that refuses deletions keeps the older descriptions, which does no harm.
+// Deletes each topic's listed descriptions: all if this round has written a new one, else all but the newest. Errors are ignored, since
+// older descriptions do no harm.
 static void delete_superseded(struct tier_keeper *k)
 {
     struct bucket_why ignored;
@@ -381,13 +426,14 @@ static void delete_superseded(struct tier_keeper *k)
             return;
 }
 
+// Step 4. A broker that may lag first waits for current metadata, so that it does not replace a newer description by an older one.
 static int describe_all(struct tier_keeper *k)
 {
     int rc = 0;
     if (may_lag(k)) {
         if (!k->host->await_present(k->host, k->m->r))
             return -EAGAIN;
-        collect(k);
+        collect_wanted(k);
     }
     for (uint32_t i = 0; i < k->wanted_n && !rc; i++)
         rc = describe(k, &k->wanted[i]);
@@ -397,6 +443,7 @@ static int describe_all(struct tier_keeper *k)
 }
 
 // ---- rounds ---------------------------------------------------------------------------------------------------------------
+// Whether a round is due. A broker that has never had a tiered topic makes no requests.
 static bool is_due(const struct tier_keeper *k)
 {
     bool idle = k->host->standing == TIER_STORE_UNCLAIMED && !k->wanted_n && sl_uuid_is_zero(&k->known.owner);
@@ -406,12 +453,12 @@ static bool is_due(const struct tier_keeper *k)
 static int run_round(struct tier_keeper *k)
 {
     if (k->host->standing == TIER_STORE_CHANGED || k->host->standing == TIER_STORE_FOREIGN)
-        tier_binding_load(k->m->cfg, &k->known); // `sluice tier claim` writes it
+        tier_binding_load(k->m->cfg, &k->known); // `sluice tier claim` may have rewritten it
     int rc = catalog_list(k->port, cluster_id(k), &k->catalog, &k->why);
     if (rc)
         return rc;
-    collect(k);
-    rc = settle(k);
+    collect_wanted(k);
+    rc = decide_standing(k);
     enum tier_standing standing = k->host->standing;
     if (!rc && standing == TIER_STORE_OWNED && !k->host->read_only && !k->embedded)
         rc = describe_all(k);
@@ -423,14 +470,14 @@ static int run_round(struct tier_keeper *k)
     return 0;
 }
 
-// Returns how long to wait.
+// Runs a round if one is due and the broker is registered. Returns how long the fiber should sleep, in ns.
 static uint64_t work(struct tier_keeper *k)
 {
     uint64_t tick = SL_MIN(k->host->interval_ns, TICK_NS);
     if (!tier_may_act(k->m))
         return tick;
     if (k->version != k->m->image->pub.version)
-        collect(k);
+        collect_wanted(k);
     int rc = is_due(k) ? run_round(k) : 0;
     if (rc && rc != -ECANCELED && rc != -EAGAIN)
         SL_LOG_EVERY(30000, SL_ERROR, "tier", "checking the remote store failed: %s store=%s", k->why.text,
@@ -459,7 +506,7 @@ static void run(void *arg)
     struct reactor *r = k->m->r;
     while (!k->m->stopping) {
         uint64_t pause = work(k);
-        report(k);
+        update_gauges(k);
         timer_set(r, &k->timer, reactor_now(r) + pause);
         k->woken = k->m->stopping;
         k->asleep = true;
@@ -498,7 +545,8 @@ void tier_keeper_expect(struct meta *m, const struct log *l, bool had_remote)
     struct tier_keeper *k = m->keeper;
     struct log_ends ends;
     log_get_ends(l, &ends);
-    // An inferred start is no sign of remote records. It counts only against a store that is not the one that this broker has used.
+    // An inferred log start, one that only the first segment suggests, is no sign of remote records by itself. It counts only if the
+    // broker has claimed a store before, has used another store, or has had remote records.
     bool if_tiered = log_start_is_inferred(l);
     if (if_tiered && sl_uuid_is_zero(&k->known.owner) &&
         (!*k->known.store || !strcmp(k->known.store, k->store)) && !had_remote)
@@ -531,18 +579,19 @@ const struct sl_uuid *tier_keeper_owner(const struct meta *m)
     return &m->keeper->owner;
 }
 
-// The fiber may wait for a store that hangs, so the gauges are set here too.
+// Called in each turn of the reactor. Completes the port's requests, and wakes the fiber for a new metadata image. The fiber may be
+// waiting for a store that hangs, so the gauges are set here too. Returns true if there was work.
 bool tier_keeper_flush(struct meta *m)
 {
     struct tier_keeper *k = m->keeper;
-    if (!k || !k->fiber) // the runs' fiber may end later
+    if (!k || !k->fiber) // the fiber of runs.c may still use the port
         return k && k->port && bucket_port_flush(k->port);
     bool news = k->asleep && !k->woken && !k->retry_ns && reactor_now(m->r) >= k->rested && tier_may_act(m) &&
                 k->version != m->image->pub.version;
     if (news)
         wake(k);
     else if (!k->asleep)
-        report(k);
+        update_gauges(k);
     return bucket_port_flush(k->port) || news;
 }
 

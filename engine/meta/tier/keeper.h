@@ -1,9 +1,12 @@
-// The keeper ties a broker to its remote store. A fiber on the controller's reactor decides
-// tier_host.standing:
+// The *keeper* is a fiber on the controller's reactor that checks whether the configured remote store is the right one for this broker,
+// and keeps a description of each tiered topic there. It publishes its finding in tier_host.standing, which tells the shards whether they
+// may read from the store and write to it. It enforces three rules:
 //
-//   T17  A broker with remote records uses a store only if it has the remembered name and claim, or shows some of these records.
-//   T16  It writes only to a folder that has topics of its metadata, or describes no others. It claims the folder first.
-//   T20  It then describes each tiered topic there, and again after each change.
+//   T17  A changed URL or a missing mount must not pass for an empty store. A broker that has remote records uses a store only if that
+//        has the remembered name and the cluster's claim, or shows some of these records.
+//   T16  Two clusters with one cluster id must not mix their objects. A broker uploads only after it has written a *claim*, an empty
+//        object that names its cluster. It claims a folder only if that has topics of its own metadata, or describes no others.
+//   T20  `sluice tier restore` needs each topic's partition count and settings. They are written again after each change.
 //
 // Every broker does all of this, so none depends on another's release or access to the store. The keys are in catalog.h.
 #ifndef SLUICE_ENGINE_META_TIER_KEEPER_H
@@ -13,14 +16,14 @@
 
 struct meta;
 
-// Boot, in a fiber, for a broker with a store. `h` outlives `m`. Warns if the store is not the one of the last run.
+// In the boot fiber, for a broker with a store. `h` outlives `m`. Logs a warning if the store is not the one of the last run.
 void tier_keeper_create(struct meta *m, struct tier_host *h);
-// Boot, after that: the log has records that are only in the store, or an inferred start. `had_remote`: some log directory has
-// data format 5.
+// At boot, after tier_keeper_create, for each log whose older records are or may be only in the store. The keeper will look for them, and
+// no listing counts until it has. `had_remote`: some log directory has data format 5, which says that records have left it.
 void tier_keeper_expect(struct meta *m, const struct log *l, bool had_remote);
-// Boot, after meta_start. Starts the work on tombstones too. 0 or -ENOMEM.
+// At boot, after meta_start. Also starts the removal of deleted topics' objects (engine/meta/tombstones.h). Returns 0 or -ENOMEM.
 int tier_keeper_start(struct meta *m);
-// NULL before tier_keeper_create.
+// Returns the broker's holds, which forbid deletions from the store (engine/log/tier_holds.h); NULL before tier_keeper_create.
 struct tier_holds *tier_keeper_holds(const struct meta *m);
 
 #endif

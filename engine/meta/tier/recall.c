@@ -1,4 +1,16 @@
-// See recall.h.
+// `sluice tier recall`: downloads a stopped broker's remote records, and makes its log directories those of a broker without tiering. It
+// fetches the records between each partition's log start and its *local start*, the first offset on the disk.
+//
+// tier_recall takes each of the five steps of recall.h for all directories before it begins the next:
+//   1. plan_dir chooses the objects, and checks the free space. It writes nothing.
+//   2. stage_dir downloads them as segments, under names that no broker reads (staging.h).
+//   3. commit_dir gives those segments their real names.
+//   4. put_starts lowers the offsets in log-start-offset-checkpoint, which makes the new segments count.
+//   5. finish_dir removes the traces of tiering: data format 5 in meta.properties, and each partition's file sluice.tier.
+//
+// The first error ends the recall, with a text for the operator. A broker can start from any state between, and the next recall keeps the
+// staged segments that are intact. A missing object fails step 1. So does a partition that has lost sluice.tier while the store has
+// earlier records of it, since the recall would silently drop those (T18).
 #include "engine/meta/tier/recall.h"
 
 #include "engine/base/canary.h"
@@ -17,40 +29,44 @@
 #include <stdlib.h>
 #include <string.h>
 
+// GET_BYTES: the most that one GET or one write takes, unless a block is larger
 enum { GET_BYTES = 8 << 20, SMALL_FILE_MAX = 1 << 30 };
 
+// The part of one object that becomes one segment.
 struct piece {
     struct tier_object object;
-    int64_t base, end; // of what is taken from it
+    int64_t base, end; // the offsets [base, end) that are taken from the object
 };
 
+// A partition that is or may be tiered.
 struct part {
-    struct offset_checkpoint name; // with the log start
-    struct sl_uuid id;
-    char path[SL_DIR_BYTES];
-    struct tier_file file;
-    int64_t local_start;
-    int64_t split; // the base of the local segment that has the local start inside it; -1: none
-    struct piece *pieces;
+    struct offset_checkpoint name; // its topic and number, and its log start as `offset`
+    struct sl_uuid id;             // the topic id
+    char path[SL_DIR_BYTES];       // its directory
+    struct tier_file file;         // the content of its sluice.tier
+    int64_t local_start;           // the first offset that it has locally
+    int64_t split;        // the base offset of a local segment that has the local start inside it; -1: none
+    struct piece *pieces; // from the local start downwards
     uint32_t pieces_n, pieces_cap;
-    uint64_t bytes;
+    uint64_t bytes; // the size of the pieces' objects
 };
 
 struct dir {
     struct store *store;
-    struct points starts;
+    struct points starts; // the content of its log-start-offset-checkpoint
     struct part *parts;
     uint32_t parts_n, parts_cap;
 };
 
 struct recall {
-    struct tier_recall *t;
-    struct dir *dirs;
+    struct tier_recall *t; // the caller's arguments
+    struct dir *dirs;      // t->dirs_n of them
     struct bucket_why why;
-    uint64_t done, total;
-    struct sbuf buffer;
+    uint64_t done, total; // bytes downloaded so far, and to download in all
+    struct sbuf buffer;   // for one GET, or for the batches of a tail
+    // TIER_STARTS_FILE: the local starts that a broker only inferred from a first segment
     struct points inferred;
-    bool is_own_store;
+    bool is_own_store; // check_store has succeeded
 };
 
 #define fail(t, rc, ...) sl_fail((t)->err, sizeof((t)->err), rc, __VA_ARGS__)
@@ -76,12 +92,13 @@ static struct staged staged_of(const struct part *p, const struct piece *x)
     return (struct staged){p->path, x->base, x->end, x->object.epoch};
 }
 
+// Names the partition's staged *tail*: the batches of the segment `split` from the local start on.
 static struct staged tail_of(const struct part *p)
 {
     return (struct staged){p->path, p->local_start, INT64_MAX, 0};
 }
 
-// The offset in a name like 00000000000000000042.index; -1: it has none.
+// Returns the offset in a file name like 00000000000000000042.index, or -1 if it has none.
 static int64_t offset_in(const char *name)
 {
     int64_t offset = file_name_offset(name);
@@ -89,8 +106,9 @@ static int64_t offset_in(const char *name)
 }
 
 // ---- 1. the plan --------------------------------------------------------------------------------------------------------
+// The base offsets of a partition's segment files. `start` is the input: the local start that the checkpoint file or sluice.tier records.
 struct bases {
-    int64_t start, first, below; // the lowest base, and the highest that is at most `start`; -1: none
+    int64_t start, first, below; // `first`: the lowest base; `below`: the highest up to `start`; -1: none
 };
 
 static int on_segment(void *arg, const struct io_dirent *e)
@@ -106,7 +124,8 @@ static int on_segment(void *arg, const struct io_dirent *e)
     return 0;
 }
 
-// Of the objects that hold the record before `end`, the one that reaches back furthest. `epochs` NULL: it need not fit.
+// Of the objects that hold the record before `end`, returns the one that reaches back furthest, or NULL. Unless `epochs` is NULL, the
+// object must *fit*: the epoch of its last record must be the same in `epochs`.
 static const struct tier_object *object_before(const struct survey_partition *x,
                                                const struct epoch_cache *epochs, int64_t end)
 {
@@ -123,8 +142,8 @@ static void prefix_of(const struct recall *r, const struct part *p, char out[TIE
     tier_prefix_print(out, r->t->cluster_id, p->name.topic, &p->id, p->name.partition);
 }
 
-// A segment is named after its first batch. An object begins at a log start that DeleteRecords may have put inside of that, unless
-// another one ends there.
+// Sets piece->base to the base offset of the object's first batch, after which a segment must be named. That is the object's BASE if
+// another object ends there. Otherwise BASE may be a log start that DeleteRecords has put inside the batch, so the batch header is read.
 static int find_base(struct recall *r, const struct part *p, const struct survey_partition *x,
                      const struct epoch_cache *epochs, struct piece *piece)
 {
@@ -185,7 +204,7 @@ static int choose_pieces(struct recall *r, struct part *p, const struct survey_p
     return 0;
 }
 
-// survey_partition_free follows in any case.
+// Lists the partition's objects, and connects to the store first if need be. Call survey_partition_free afterwards, also after an error.
 static int list_part(struct recall *r, const struct part *p, struct survey_partition *x)
 {
     struct tier_recall *t = r->t;
@@ -219,7 +238,8 @@ static int plan_pieces(struct recall *r, struct part *p)
     return rc;
 }
 
-// That a store has no objects of a partition says something only if it is this cluster's (T17).
+// Fails unless the store has the claim of this cluster, if the broker remembers one. The wrong store would have no objects of the
+// partition either, which would prove nothing (T17).
 static int check_store(struct recall *r, const struct part *p)
 {
     struct tier_binding bound;
@@ -240,7 +260,8 @@ static int check_store(struct recall *r, const struct part *p)
                 r->t->store_name, p->path);
 }
 
-// `head` NULL: no footer can be read. Then a mark's offset says nothing, since later epochs may have used those below it again (T7).
+// Whether the store has unexpired records below `end`. `head` is the latest footer, or NULL if none can be read. Without its epochs, the
+// offset of a mark (the object that announces an expiry) is no log start, since later epochs may have used lower offsets again (T7).
 static bool has_records_before(const struct survey_partition *x, const struct tier_footer *head, int64_t end)
 {
     if (head)
@@ -251,7 +272,8 @@ static bool has_records_before(const struct survey_partition *x, const struct ti
     return false;
 }
 
-// Without its sluice.tier a partition looks like one that was never tiered, and its local start would become its log start.
+// Fails if the store has records before the partition's local start. Without a current sluice.tier a partition looks like one that was
+// never tiered, and its local start would become its log start.
 static int check_untiered(struct recall *r, const struct part *p)
 {
     struct survey_partition x = {0};
@@ -279,6 +301,7 @@ static int check_untiered(struct recall *r, const struct part *p)
     return SL_MIN(rc, 0);
 }
 
+// Lowers the local start to the base offset of the batch that it lies in, so that the tail begins with a whole batch.
 static int find_straddler(void *arg, const uint8_t *batch, const struct batch_info *b)
 {
     struct part *p = arg;
@@ -288,7 +311,8 @@ static int find_straddler(void *arg, const uint8_t *batch, const struct batch_in
     return 1;
 }
 
-// `file` NULL: it has none.
+// Finds the partition's local start and log start, and the pieces between them. `file` is its sluice.tier. If that is NULL, the partition
+// is only checked for remote records.
 static int plan_part(struct recall *r, const struct dir *d, struct part *p, const struct tier_file *file)
 {
     char path[SL_PATH_BYTES];
@@ -299,7 +323,7 @@ static int plan_part(struct recall *r, const struct dir *d, struct part *p, cons
     int rc = read_file(&f, path);
     rc = rc ? rc : partition_metadata_parse((const char *)f.data, f.len, &p->id);
     free(f.data);
-    if (rc && !file) // no broker would serve it
+    if (rc && !file) // no broker would serve this directory
         return rc == -ENOENT || rc == -ENOTDIR || rc == -EBADMSG ? 0 : file_failed(r, rc, path);
     rc = rc ? file_failed(r, rc, path) : file_failed(r, fio_listdir(p->path, on_segment, &b), p->path);
     p->local_start = SL_MAX(b.start, b.first);
@@ -322,6 +346,7 @@ static int plan_part(struct recall *r, const struct dir *d, struct part *p, cons
     return rc;
 }
 
+// Plans the directory entry `name`, if it is a partition. Only those with a sluice.tier are added to d->parts.
 static int plan_entry(struct recall *r, struct dir *d, const char *name)
 {
     const char *dash = strrchr(name, '-');
@@ -381,6 +406,7 @@ static int plan_dir(struct recall *r, struct dir *d)
 }
 
 // ---- 2. staging ---------------------------------------------------------------------------------------------------------
+// Downloads the blocks of the object `key` that the staged segment needs, checks their CRCs, and appends their batches.
 static int download(struct recall *r, struct staging *w, const char *key, const struct tier_footer *f)
 {
     struct tier_recall *t = r->t;
@@ -410,7 +436,7 @@ static int stage_piece(struct recall *r, const struct part *p, const struct piec
     char prefix[TIER_PREFIX_MAX], key[BUCKET_KEY_MAX];
     struct tier_footer f;
     struct staging w;
-    // What an earlier run has left may have decayed since.
+    // A segment that an earlier recall has staged is kept, but only if it is still intact.
     if (staged_exists(&s) && !staged_verify(&s, x->object.base))
         return 0;
     prefix_of(r, p, prefix);
@@ -446,7 +472,7 @@ static int read_aborted(const char *path, struct aborted_txn **v, uint32_t *n)
 
 struct copying {
     struct staging *to;
-    struct sbuf *batches; // that are not written yet
+    struct sbuf *batches; // batches that are not written yet
 };
 
 static int flush_batches(struct copying *c)
@@ -463,6 +489,7 @@ static int add_batch(void *copying, const uint8_t *batch, const struct batch_inf
     return rc || c->batches->len < GET_BYTES ? rc : flush_batches(c);
 }
 
+// Copies the batches of the segment `split` from the local start on to a staged segment. The earlier ones come from the store.
 static int stage_tail(struct recall *r, const struct part *p)
 {
     const struct staged s = tail_of(p);
@@ -538,7 +565,7 @@ static int commit_part(struct part *p)
     return rc ? rc : fio_sync_dir(p->path);
 }
 
-// The rows are gone afterwards.
+// Writes log-start-offset-checkpoint. This frees d->starts.
 static int write_starts(struct recall *r, struct dir *d)
 {
     char path[SL_PATH_BYTES];
@@ -546,7 +573,8 @@ static int write_starts(struct recall *r, struct dir *d)
     return file_failed(r, points_write(&d->starts, store_dir(d->store), LOG_STARTS_FILE), path);
 }
 
-// Segments must not count while some of their files are missing. A partition that was moved by hand has no row to say so.
+// Makes sure that log-start-offset-checkpoint has each local start before step 3, so that a broker ignores the new segments while some of
+// their files are missing. A partition that was moved here by hand has no line there yet.
 static int keep_local_starts(struct recall *r, struct dir *d)
 {
     const char *dir = store_dir(d->store);
@@ -568,7 +596,8 @@ static int commit_dir(struct recall *r, struct dir *d)
     return rc;
 }
 
-// A directory that a partition has left by hand still has its local start. If it returns there, that would delete the recalled records.
+// Step 4. This also lowers the lines for partitions that are in other directories now. A directory that a partition has left by hand
+// still has its old local start, which would delete the recalled records if the partition returned.
 static int put_starts(struct recall *r, struct dir *d)
 {
     bool changed = d->parts_n;
@@ -581,7 +610,7 @@ static int put_starts(struct recall *r, struct dir *d)
     return changed ? write_starts(r, d) : 0;
 }
 
-// A row that sluice.tier overrules would count again when that file has gone.
+// Removes the lines of TIER_STARTS_FILE that a sluice.tier overrules. They would count again once step 5 has removed that file.
 static int drop_confirmed_starts(struct recall *r)
 {
     const char *dir = cfg_str(r->t->cfg, CFG_METADATA_LOG_DIR);
@@ -593,6 +622,7 @@ static int drop_confirmed_starts(struct recall *r)
     return changed ? file_failed(r, points_write(&r->inferred, dir, TIER_STARTS_FILE), dir) : 0;
 }
 
+// Takes data format 5 out of the directory's meta.properties, so that Kafka accepts the directory.
 static int put_plain_format(struct recall *r, const char *dir)
 {
     char path[SL_PATH_BYTES];
@@ -612,7 +642,7 @@ static int put_plain_format(struct recall *r, const char *dir)
     return file_failed(r, rc, path);
 }
 
-// In data format 5 a missing sluice.tier counts as a lost one. So the files stay until the format is plain, and say that all is local.
+// Rewrites sluice.tier to say that all records are local. The file cannot be removed yet: in data format 5 a missing one counts as lost.
 static int put_local_state(struct recall *r, const struct part *p)
 {
     char path[SL_PATH_BYTES];

@@ -1,4 +1,15 @@
-// See restore.h.
+// `sluice tier restore`: creates the directories of a standalone broker from the remote store alone. restore.h lists the files.
+//
+//   1. open_dirs locks the log directories, which must be empty.
+//   2. read_store lists the store and chooses the topics. For each it reads the latest footer of every partition, and the topic's
+//      *description*, an object with its partition count and settings (catalog.h).
+//   3. The metadata records are built in memory. Leader epochs and producer ids begin far above those in the store, because the lost
+//      cluster went on after its last upload. Retention is set to -1, so that nothing expires before the operator has looked (T12).
+//   4. write_dirs writes the metadata log, and meta.properties last. No record is downloaded.
+//
+// Without a usable description the settings come from a footer, and the topic's result has a caveat. The restore never guesses between
+// clusters that share a cluster id, each of which is an *owner*: it fails and asks the operator. A failure before step 4 writes no
+// metadata. After one in step 4, the operator must empty the directories before the next attempt.
 #include "engine/meta/tier/restore.h"
 
 #include "engine/base/canary.h"
@@ -18,34 +29,36 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-// The lost cluster went on after its last upload, and its clients remember epochs and producer ids that no footer has.
+// The lost cluster's clients remember producer ids that no footer has. New ids begin PID_GAP above the highest in the footers, and at
+// least at the wall-clock time in ms times PIDS_PER_MS.
 enum { PIDS_PER_MS = 1024 };
 static const int64_t PID_GAP = INT64_C(1) << 32;
 enum { PARTITIONS_MAX = 1000000, BATCH_BYTES = 256 << 10, LOCK_WAIT_MS = 1000 };
 
 struct topic {
-    struct tier_restored pub;
-    int32_t epoch;                       // the highest in the store
-    int64_t newest_ms;                   // of its objects
+    struct tier_restored pub;            // what is reported to the caller
+    int32_t epoch;                       // the highest leader epoch in the store
+    int64_t newest_ms;                   // the newest timestamp of its objects; -1: none
     struct tier_footer settings;         // the footer of the partition with the newest object
-    struct tier_description description; // without partitions: there is none
-    struct sbuf content;                 // of the description
-    int32_t with_objects;                // partitions
-    bool lacks_start;                    // no object has the first records of a partition
+    struct tier_description description; // partitions == 0: there is none, or it is not used
+    struct sbuf content;                 // the bytes of the description, which `description` points into
+    int32_t with_objects;                // the number of partitions that have objects
+    bool lacks_start;                    // in some partition, no object has the records at the log start
 };
 
+// The state of one restore.
 struct run {
     struct tier_restore *x;
     struct reactor *r;
-    struct tier_survey survey;
-    struct topic *topics;
+    struct tier_survey survey; // the listing of the store
+    struct topic *topics;      // those that the operator has named, or all
     uint32_t topics_n;
-    int64_t pid; // the highest in the footers
-    uint64_t done, total;
-    struct store *stores[SHARD_DIRS_MAX + 1]; // the first log directory first
+    int64_t pid;                              // the highest producer id in the footers
+    uint64_t done, total;                     // partitions read so far, and to read in all
+    struct store *stores[SHARD_DIRS_MAX + 1]; // the locked log directories, in the order of log.dirs
     uint32_t stores_n;
-    struct store *meta; // one of them
-    struct recs rs;
+    struct store *meta; // the one of `stores` that gets the metadata log
+    struct recs rs;     // the records of the new metadata log
     struct bucket_why why;
 };
 
@@ -67,6 +80,7 @@ static void note_producers(struct run *run, const struct tier_footer *f)
     producer_state_destroy(&s);
 }
 
+// Adds to `t` what the partition's names and its latest footer say: epochs, sizes, producer ids, and the settings of the newest upload.
 static int read_partition(struct run *run, struct topic *t, const struct survey_partition *p)
 {
     char prefix[TIER_PREFIX_MAX];
@@ -103,7 +117,8 @@ static int read_partition(struct run *run, struct topic *t, const struct survey_
     return 0;
 }
 
-// Settings come from the description. Footers have older ones, and serve where it is missing or would not bring the records back.
+// Reads the topic's description, and sets its caveat. The settings in the footers are older. They are used instead if the description is
+// missing or corrupt, or says that tiering is off although there are remote records to bring back.
 static int read_description(struct run *run, struct topic *t)
 {
     const struct catalog_entry *e = t->pub.topic->described;
@@ -145,8 +160,9 @@ static bool takes_all_owners(const struct run *run)
     return run->x->owner && !strcmp(run->x->owner, "all");
 }
 
-// A topic that was deleted while no broker could write its tombstone leaves two ids under one name. So do two clusters with one
-// cluster id, and only descriptions show which it is.
+// Of two topics with one name, leaves out the one with the older records. A topic that was deleted while no broker could note that in the
+// store leaves two ids under one name. But so do two clusters with one cluster id. So this fails unless the descriptions show one owner
+// for both, or the operator has said --owner all.
 static int choose_among_namesakes(struct run *run, struct topic *t)
 {
     char ids[2][SL_UUID_TEXT_LEN + 1];
@@ -182,13 +198,13 @@ static bool is_named_by_id(const struct run *run, const struct survey_topic *t)
     return false;
 }
 
-// Its name may be another topic's by now, so only its id brings a deleted topic back.
+// A deleted topic is restored only if it is named by its id, because its name may be another topic's by now.
 static bool stays_deleted(const struct run *run, const struct survey_topic *t)
 {
     return t->deleted && !is_named_by_id(run, t);
 }
 
-// Appends each owner with the number of its topics and the first of them. Returns how many owners there are.
+// Appends each owner to `out` for an error message, with the number of its topics and the first of them. Returns the number of owners.
 static uint32_t list_owners(const struct tier_survey *s, struct sbuf *out)
 {
     uint32_t owners = 0;
@@ -217,7 +233,8 @@ static bool has_chosen_owner(const struct run *run, const struct survey_topic *t
     return !run->x->owner || takes_all_owners(run) || !strcmp(run->x->owner, owner);
 }
 
-// T16: whose topics are restored is never a guess.
+// Fails if --owner matches no topic, or if the store has several owners and the operator has chosen neither one of them nor topics by
+// their ids (T16).
 static int check_owner(struct run *run)
 {
     struct tier_restore *x = run->x;
@@ -304,7 +321,7 @@ static void add_config(struct run *run, const struct topic *t, const char *key, 
     recs_add(&run->rs, REC_CONFIG, 0, &r);
 }
 
-// Local retention that followed the total one keeps its limit.
+// A local retention of -2 follows the total retention, which becomes -1. So it gets the old total as a value of its own.
 static void add_local(struct run *run, const struct topic *t, const char *key, int64_t local, int64_t total)
 {
     char text[24];
@@ -313,7 +330,8 @@ static void add_local(struct run *run, const struct topic *t, const char *key, i
         add_config(run, t, key, text);
 }
 
-// Of a key that comes twice the later record counts. Throttles name the replicas of the old cluster.
+// Adds the topic's old settings, and for a tiered topic overrides its retention: of two records for one key, the later counts.
+// Replication throttles are left out, since they name the old cluster's replicas, and so is remote.log.copy.disable.
 static void add_configs(struct run *run, struct topic *t)
 {
     struct topic_config c;
@@ -367,7 +385,7 @@ static void add_topic(struct run *run, struct topic *t)
     }
 }
 
-// Footers forget idle producers, so the clock keeps one restore's ids above those of the one before.
+// Footers forget idle producers, so the clock keeps one restore's ids above those of the restore before it.
 static void add_producer_ids(struct run *run)
 {
     int64_t next = SL_MAX(SL_MIN(run->pid, INT64_MAX / 2) + PID_GAP, reactor_wall_ms(run->r) * PIDS_PER_MS);
@@ -433,7 +451,7 @@ static int open_dirs(struct run *run)
     return rc;
 }
 
-// `bytes` NULL: a directory.
+// Durably writes the file `name` in the log directory, or creates a directory if `bytes` is NULL.
 static int put(struct run *run, const struct store *s, const char *name, const struct sbuf *bytes)
 {
     char path[SL_PATH_BYTES];
@@ -461,7 +479,8 @@ static int put_identity(struct run *run, const struct store *s)
     return rc;
 }
 
-// Its logs are empty, so only this keeps the broker from starting them anew in another store (T17).
+// Records the store's name (binding.h). The restored logs are empty, so only this keeps the broker from beginning them anew at offset 0
+// if it is started with another store (T17).
 static int put_binding(struct run *run)
 {
     struct tier_binding b = {.restored = true};
@@ -535,6 +554,7 @@ int tier_restore(struct tier_restore *x)
     return rc;
 }
 
+// Removes the file that keeps a restored broker read-only. It locks that file's log directory first, which fails while the broker runs.
 int tier_take_over(struct tier_restore *x)
 {
     char path[SL_PATH_BYTES], dir[SL_PATH_BYTES];
@@ -559,6 +579,6 @@ int tier_take_over(struct tier_restore *x)
     if (rc)
         return FAIL(x, rc, "%s: %s", path, strerror(-rc));
     *strrchr(path, '/') = 0;
-    (void)fio_unlink(path, true); // if it is empty
+    (void)fio_unlink(path, true); // removes TIER_OWN_DIR if that is empty
     return 0;
 }

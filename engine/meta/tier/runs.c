@@ -1,4 +1,16 @@
-// See runs.h.
+// Watches the remote store for a second broker that runs on a copy of this broker's log directory, and forbids all deletions from the
+// store while there may be one (T24). A *run* is one process of a broker. Each run keeps overwriting a small object, its *sign*, which
+// also names the runs whose signs it has seen change. runs.h has the layout and the reasoning.
+//
+// One fiber does this in every period:
+//   1. `look` reads the signs of the directory's other runs. The *watch*, the time for which none has changed, grows or begins again.
+//   2. `judge` forbids deletions until the watch has lasted WATCH_PERIODS periods. If another run proves to be alive before this run's
+//      first watch is over, this run may be the copy. Its deletions are then *held*, also across restarts, until the operator ends that.
+//   3. `put_sign` overwrites this run's sign, if the broker may write to the store.
+//   4. When a watch ends, the signs of the other runs, which are dead, are deleted.
+//
+// A failed look restarts a watch that is under way, and deletions stay forbidden. They also stay forbidden while TIER_RUNS_FILE, which
+// stores a hold or an unfinished first watch, cannot be read at startup. A live copy raises an alert.
 #include "engine/meta/tier/runs.h"
 
 #include "engine/base/bytes.h"
@@ -19,10 +31,12 @@
 #include <stdlib.h>
 
 #define HELD "held\n"
+// A period is PERIOD_INTERVALS task intervals, and at most PERIOD_MAX_MS. The alert is logged again every REMIND_MS.
 enum { PERIOD_INTERVALS = 2, PERIOD_MAX_MS = 60000, WATCH_PERIODS = 3, REMIND_MS = 3600 * 1000 };
+// The byte positions in a sign, its size, and the greatest size of TIER_RUNS_FILE.
 enum { AT_PERIOD = 4, AT_SEQUENCE = 8, AT_SEEN = 16, SIGN_BYTES = 128, FILE_MAX = 64 };
 
-// Another run, and a sum of its object.
+// Another run's id, and the CRC of its sign.
 struct other {
     uint64_t run;
     uint32_t sum;
@@ -32,33 +46,34 @@ struct other {
 struct look {
     struct other *others;
     uint32_t n, cap;
-    uint32_t period_ms; // the longest
-    bool changed;       // since the look before
-    bool names_us;
+    uint32_t period_ms; // the longest period of any run, this one included
+    bool changed;       // some sign is new or has changed since the look before
+    bool names_us;      // a sign that has changed names this run, so its writer is alive
 };
 
 struct tier_runs {
     struct meta *m;
     struct tier_host *host;
     struct bucket_port *port;
-    char prefix[TIER_PREFIX_MAX + 48], path[SL_PATH_BYTES];
-    uint64_t run, sequence;
+    char prefix[TIER_PREFIX_MAX + 48], path[SL_PATH_BYTES]; // the keys of the signs; TIER_RUNS_FILE
+    uint64_t run, sequence; // this run's random id, and how many signs it has written
     uint32_t period_ms;
     uint8_t sign[SIGN_BYTES]; // this run's object
-    uint32_t sum;             // of the last one that the store has taken
-    struct look last;
-    bool looked;
+    uint32_t sum;             // the CRC of the last sign that the store has accepted
+    struct look last;         // the last successful look
+    bool looked;              // there has been one
+    // The time of the last look, in ns on the reactor's clock (0: it failed, or looking has paused), and the length of the watch so far.
     uint64_t looked_at, watched_ms;
-    uint64_t left_digest, left_ms; // from the file
-    uint32_t unseen_changes; // looks that found one, while this run had no object that another could name
-    bool loaded;
-    bool settled;    // its first watch is over
-    bool held;       // until the operator ends that,
-    bool hold_saved; // which removes the file
-    bool forbids, alerts;
-    uint64_t remind_at;
-    struct fiber_cond changed;
-    struct fiber_wait running;
+    uint64_t left_digest, left_ms; // the unfinished watch that the run before has left in the file
+    uint32_t unseen_changes;   // looks that found a change while this run had no sign that another could name
+    bool loaded;               // the file has been read
+    bool settled;              // this run's first watch is over
+    bool held;                 // deletions are held until the operator removes the file
+    bool hold_saved;           // the file has that hold
+    bool forbids, alerts;      // deletions are forbidden now; the alert is raised
+    uint64_t remind_at;        // when the alert is logged again, in ns on the reactor's clock
+    struct fiber_cond changed; // wakes the fiber for a new tier_host.standing, or to stop
+    struct fiber_wait running; // tier_runs_stop waits on this for the fiber's end
     struct bucket_why why;
 };
 
@@ -68,7 +83,7 @@ static void file_path(const char *dir, char out[SL_PATH_BYTES])
     snprintf(out, SL_PATH_BYTES, "%s/" TIER_RUNS_FILE, dir);
 }
 
-// As tier_runs_held. A line that is no watch counts as a hold.
+// Returns 1 if the file has a hold, 0 if it has a watch or is missing, or -errno. Whatever does not parse as a watch counts as a hold.
 static int read_file(const char *path, uint64_t *digest, uint64_t *ms)
 {
     uint8_t *text = NULL;
@@ -107,7 +122,7 @@ static int file_failed(const struct tier_runs *x, int rc)
     return rc;
 }
 
-// A hold that is in the file ends when the file goes.
+// Reads the file. This is repeated in each period while the file has a hold, which ends when the operator removes the file.
 static void load(struct tier_runs *x)
 {
     int held = file_failed(x, read_file(x->path, &x->left_digest, &x->left_ms));
@@ -117,6 +132,7 @@ static void load(struct tier_runs *x)
     x->held = x->hold_saved = held && !SL_CANARY(TIER_TWIN_FORGOTTEN);
 }
 
+// Returns a hash of the signs that does not depend on their order.
 static uint64_t digest_of(const struct look *k)
 {
     uint64_t digest = 0;
@@ -125,7 +141,7 @@ static uint64_t digest_of(const struct look *k)
     return digest;
 }
 
-// Without it the next run only watches longer.
+// Saves the first watch for the next run, which will see this run's sign too. Errors are ignored: the next run then only watches longer.
 static void save_watch(const struct tier_runs *x)
 {
     char text[FILE_MAX];
@@ -153,6 +169,7 @@ static bool names(const uint8_t sign[SIGN_BYTES], uint64_t run)
     return false;
 }
 
+// Names `run` in this run's sign, in place of the oldest entry.
 static void note_seen(struct tier_runs *x, uint64_t run)
 {
     if (names(x->sign, run))
@@ -172,10 +189,10 @@ static bool has_other(const struct look *k, const struct other *o)
 struct listing {
     struct tier_runs *x;
     struct look look;
-    struct bucket_why why;
+    struct bucket_why why; // why a GET of a sign failed
 };
 
-// A damaged object stands still like any other, and says nothing else.
+// Reads one listed sign. A corrupt sign is watched for changes like any other, but its period and the runs that it names are ignored.
 static int on_name(void *arg, const char *name, uint64_t bytes)
 {
     struct listing *l = arg;
@@ -211,7 +228,8 @@ static int request_failed(const struct tier_runs *x, int rc, const char *what)
     return rc;
 }
 
-// Only the time between two looks that follow each other counts: an outage of the store keeps the others from writing too.
+// Step 1. Only the time between two successful looks in a row counts towards the watch, and at most one period of it: an outage of the
+// store keeps the other runs from writing too.
 static int look(struct tier_runs *x)
 {
     struct listing l = {.x = x, .look.period_ms = x->period_ms};
@@ -259,7 +277,8 @@ static void put_sign(struct tier_runs *x)
     x->sum = be32_load(x->sign);
 }
 
-// Once after each watch, since a store may refuse deletions. A run that lives after all writes its object again.
+// Step 4. It is tried only once after each watch, since a store may refuse deletions. A run that is alive after all writes its sign
+// again.
 static void delete_dead(struct tier_runs *x)
 {
     char key[BUCKET_KEY_MAX];
@@ -299,7 +318,7 @@ static void set_alerts(struct tier_runs *x, bool alerts)
     x->alerts = alerts;
 }
 
-// Takes what a look has shown.
+// Step 2: decides from the last look whether deletions are forbidden or held, and whether to alert.
 static void judge(struct tier_runs *x)
 {
     bool watching = x->watched_ms < (uint64_t)WATCH_PERIODS * x->last.period_ms;
@@ -328,11 +347,12 @@ static void run_round(struct tier_runs *x)
     if (!forbade || x->forbids)
         return;
     x->settled = true;
-    (void)fio_unlink(x->path, false); // if a crash brings it back, its digest is out of date
+    (void)fio_unlink(x->path, false); // if a crash brings the file back, its digest is out of date
     delete_dead(x);
 }
 
-// T17: another store says nothing. A broker without a claim writes nothing there, so after its watch it makes no requests.
+// Nothing is watched until the store is known to be this broker's, since another store would show no copy (T17). A broker that has not
+// claimed the store writes nothing there, so after its watch it makes no requests.
 static bool has_work(const struct tier_runs *x)
 {
     return x->host->standing > TIER_STORE_CHANGED && (x->forbids || may_write(x));
@@ -355,7 +375,8 @@ static void run(void *arg)
 }
 
 // ---- start and stop -------------------------------------------------------------------------------------------------------
-// A broker that only reads deletes nothing, and a copy of the embedded store is another store.
+// Two kinds of broker need no watch. A read-only broker deletes nothing. The embedded store lies in the log directory, so a copy of the
+// broker has a store of its own.
 struct tier_runs *tier_runs_create(struct meta *m, struct tier_host *h)
 {
     char area[TIER_PREFIX_MAX], directory[SL_UUID_TEXT_LEN + 1];

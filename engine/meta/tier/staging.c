@@ -1,4 +1,10 @@
-// See staging.h. The staged .log appears last and is renamed first, so it is there only with all of its other files.
+// Writes the segments that `sluice tier recall` downloads, under *staged* names that no broker reads (staging.h).
+//
+// The batches go to a file with the suffix "part", while their offset and time indexes are built in memory. staging_end writes the
+// indexes, syncs, and only then renames that file to the staged .log. staged_commit renames the .log to its real name first, except for a
+// tail (see there). So a staged .log exists only together with all of its other files, and a later recall can keep it.
+//
+// After an error the "part" file is removed. Batches that are incomplete or fail their CRC give -EBADMSG.
 #include "engine/meta/tier/staging.h"
 
 #include <errno.h>
@@ -11,10 +17,10 @@
 #include "engine/batch/legacy.h"
 #include "engine/log/format/textfiles.h"
 
-enum { INTERVAL = 4096, INDEX_BYTES = 10 << 20 }; // Kafka's defaults
+enum { INTERVAL = 4096, INDEX_BYTES = 10 << 20 }; // Kafka's index.interval.bytes and segment.index.bytes
 enum { READ_BYTES = 1 << 20 };
 
-// A snapshot is named by the offset behind its segment.
+// Prints a file's real name. A producer snapshot is named by the offset after its segment, and the other files by the base offset.
 static void final_path(char out[SL_PATH_BYTES], const struct staged *s, const char *suffix)
 {
     text_segment_path(out, SL_PATH_BYTES, s->dir, strcmp(suffix, "snapshot") ? s->base : s->end, suffix);
@@ -34,6 +40,7 @@ bool staged_exists(const struct staged *s)
     return !fio_stat(path, &st);
 }
 
+// The file is read in windows of READ_BYTES. If the first batch of a window is larger, `need` makes the next read take all of it.
 int staged_each_batch(const char *path,
                       int (*fn)(void *arg, const uint8_t *batch, const struct batch_info *b), void *arg)
 {
@@ -64,8 +71,8 @@ int staged_each_batch(const char *path,
 }
 
 struct verifying {
-    int64_t next, end;
-    bool exact; // the next batch has to begin at `next`
+    int64_t next, end; // the lowest offset that the next batch may have, and the segment's end offset
+    bool exact;        // the next batch has to begin at `next`
 };
 
 static int verify_batch(void *arg, const uint8_t *batch, const struct batch_info *b)
@@ -191,7 +198,8 @@ int staged_commit(const struct staged *s)
 {
     static const char *const suffixes[] = {"log", "index", "timeindex", "txnindex", "snapshot"};
     char from[SL_PATH_BYTES], to[SL_PATH_BYTES];
-    // The tail of a local segment is its only copy once its .log has the name: its other files must have theirs by then.
+    // A *tail* replaces a local segment, and is the only copy of its records that counts once its .log has the real name. So its files
+    // are renamed in reverse order, with a sync before the .log.
     bool tail = s->end == INT64_MAX;
     for (size_t k = 0; k < SL_ARRAY_LEN(suffixes); k++) {
         size_t i = tail ? SL_ARRAY_LEN(suffixes) - 1 - k : k;
@@ -199,7 +207,7 @@ int staged_commit(const struct staged *s)
         final_path(to, s, suffixes[i]);
         int rc = tail && !i ? fio_sync_dir(s->dir) : 0;
         rc = rc ? rc : fio_rename(from, to);
-        if (rc && (rc != -ENOENT || i < 3))
+        if (rc && (rc != -ENOENT || i < 3)) // the transaction index and the snapshot are optional
             return rc;
     }
     return 0;

@@ -1,4 +1,11 @@
-// See survey.h.
+// Finds out what a remote store holds by listing it, for the `sluice tier` commands (survey.h). It writes nothing.
+//
+// tier_survey_list makes three listings in a cluster's folder: the partitions' objects and *marks* (which say that records below an
+// offset have expired), the catalog of topic descriptions, and the *tombstones* of deleted topics. It groups the names by topic and
+// partition, and collects keys that no broker writes as `strays`. Other functions derive a partition's latest history from its footers,
+// and read the ids of the live topics from a local metadata log.
+//
+// A failed request ends the work with a sentence in `why`. survey_head passes over missing and corrupt footers.
 #include "engine/meta/tier/survey.h"
 
 #include "engine/base/must.h"
@@ -12,6 +19,7 @@
 #include <stdio.h>
 
 // ---- clusters -----------------------------------------------------------------------------------------------------------
+// The first top-level folder that a listing shows, and whether its first key is one that a broker writes.
 struct top {
     char folder[BUCKET_KEY_MAX];
     bool is_cluster;
@@ -30,6 +38,7 @@ static int on_top(void *arg, const char *name, uint64_t bytes)
     return 1;
 }
 
+// Makes one short listing for each top-level folder, which begins after the keys of the folder before.
 int tier_survey_cluster(struct bucket_port *p, char out[TEXT_CLUSTER_ID_MAX + 1], struct bucket_why *why)
 {
     char after[BUCKET_KEY_MAX] = "";
@@ -55,6 +64,7 @@ int tier_survey_cluster(struct bucket_port *p, char out[TEXT_CLUSTER_ID_MAX + 1]
 }
 
 // ---- listings -----------------------------------------------------------------------------------------------------------
+// Adds an object or a mark to the partition. Returns false if the name is neither.
 static bool add_name(struct survey_partition *x, const char *name, uint64_t bytes)
 {
     struct tier_object o;
@@ -90,7 +100,7 @@ void survey_partition_free(struct survey_partition *x)
     *x = (struct survey_partition){.partition = x->partition};
 }
 
-// Of "/N/", as a broker prints it; -1: it is something else.
+// Parses "/N/" exactly as a broker prints it, and sets *rest to what follows. Returns N, or -1 for any other text.
 static int32_t partition_of(const char *text, const char **rest)
 {
     char *end;
@@ -110,7 +120,7 @@ static struct survey_topic *add_topic(struct tier_survey *s, const char *name, c
     return t;
 }
 
-// Folders come in any order, though mostly one after the other: so this searches from the end.
+// Finds or adds the topic. The keys of one folder mostly come together, so this searches from the end.
 static struct survey_topic *topic_for(struct tier_survey *s, const char *name, const struct sl_uuid *id)
 {
     for (uint32_t i = s->topics_n; i-- > 0;)
@@ -133,7 +143,7 @@ static struct survey_partition *part_for(struct tier_survey *s, const char *name
 
 struct listing {
     struct tier_survey *s;
-    char below[TEXT_TOPIC_MAX + 2]; // what the prefix has of NAME/
+    char below[TEXT_TOPIC_MAX + 2]; // "NAME/" if the listing's prefix ends with that; otherwise empty
 };
 
 static int on_key(void *arg, const char *tail, uint64_t bytes)
@@ -176,6 +186,7 @@ static int by_name(const void *a, const void *b)
     return order ? order : sl_uuid_cmp(&x->id, &y->id);
 }
 
+// Gives each topic its newest description and its owner, and adds the topics that have only a description.
 static void add_described(struct tier_survey *s, const char *topic)
 {
     const struct tier_catalog *c = &s->catalog;
@@ -191,7 +202,7 @@ static void add_described(struct tier_survey *s, const char *topic)
     }
 }
 
-// Tombstones come last, so that a topic which a sweep has half removed meanwhile shows as deleted.
+// Tombstones are listed last, so that a topic whose objects a broker has half removed meanwhile shows as deleted.
 int tier_survey_list(struct bucket_port *p, const char *cluster_id, const char *topic,
                      struct tier_survey *out, struct bucket_why *why)
 {
@@ -306,7 +317,8 @@ int64_t survey_log_start(const struct survey_partition *x, const struct tier_foo
     for (uint32_t i = 0; i < x->marks_n; i++) {
         int64_t reach = x->marks[i].offset;
         for (uint32_t k = 0; k < head->epochs.count; k++)
-            if (head->epochs.e[k].epoch > x->marks[i].epoch) // T7: offsets may have been used again since
+            // Later epochs may have used the offsets again (T7).
+            if (head->epochs.e[k].epoch > x->marks[i].epoch)
                 reach = SL_MIN(reach, head->epochs.e[k].start_offset);
         start = SL_MAX(start, reach);
     }
