@@ -1,4 +1,8 @@
-// See batch_search_private.h.
+// Finds the intact batches in a metadata file that may be corrupt, short or missing (batch_search_private.h).
+//
+// The file is read through a window of READ_STEP bytes or one batch, and the bytes that the journal has for that range are copied over
+// it. Where no batch with a plausible header and a valid CRC begins, the search moves on to the next byte that could be a batch's magic.
+// Bytes beyond the file's end read as zeros. So do blocks that the disk cannot read, which also sets `unreadable`.
 #include "engine/meta/standalone/batch_search_private.h"
 
 #include <errno.h>
@@ -23,6 +27,7 @@ void batch_search_close(struct batch_search *x)
     free(x->window);
 }
 
+// Fills the zeroed window from the file. After an -EIO it goes on block by block, so that a bad sector costs only its own block.
 static int read_window(struct batch_search *x)
 {
     bool by_block = false;
@@ -44,6 +49,7 @@ static int read_window(struct batch_search *x)
     return 0;
 }
 
+// Copies `n` bytes that belong at file position `pos` into the window, as far as they overlap it.
 static void lay(struct batch_search *x, uint64_t pos, const uint8_t *p, uint32_t n)
 {
     uint64_t from = SL_MAX(pos, x->window_pos), upto = SL_MIN(pos + n, x->window_pos + x->window_len);
@@ -51,6 +57,8 @@ static void lay(struct batch_search *x, uint64_t pos, const uint8_t *p, uint32_t
         memcpy(x->window + (from - x->window_pos), p + (from - pos), upto - from);
 }
 
+// Copies the journal's bytes over the window. An entry has either all of its bytes, or, for a batch that was written straight to its
+// segment, only the partial blocks at the two ends.
 static void lay_entries(struct batch_search *x)
 {
     for (uint32_t i = 0; i < x->entries_n; i++) {
@@ -68,7 +76,7 @@ static void lay_entries(struct batch_search *x)
     }
 }
 
-// *p: the `n` bytes at x->pos.
+// Sets *p to the `n` bytes at x->pos, and reads a new window if need be.
 static int fetch(struct batch_search *x, size_t n, const uint8_t **p)
 {
     if (!x->window || x->pos < x->window_pos || x->pos + n > x->window_pos + x->window_len) {

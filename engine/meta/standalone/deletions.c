@@ -1,4 +1,9 @@
-// See deletions.h.
+// Finishes the topic deletions that a crash of a standalone broker has interrupted (deletions.h).
+//
+// While the broker runs, deletions_mark_end appends a NoOpRecord after each request that has deleted a topic. So a deletion is finished
+// if any batch follows it. While the metadata log is loaded, deletions_note copies each removed topic, and every later batch discards the
+// copies (deletions_forget). What is left at the log's end is unfinished. Recovery opens the logs of those topics, and deletions_finish
+// deletes them. A log that cannot be removed is logged by its shard, and does not fail the startup.
 #include "engine/meta/standalone/deletions.h"
 
 #include "engine/base/canary.h"
@@ -7,11 +12,12 @@
 #include "engine/meta/tombstones.h"
 #include "proto/gen/no_op_record.h"
 
+// A copy of a topic as it was before its removal.
 struct deletion {
     struct deletion *next;
-    struct arena arena; // of all that `topic` points to
+    struct arena arena; // holds all that `topic` points to, except `config`
     struct meta_topic topic;
-    struct topic_config config;
+    struct topic_config config; // filled in by deletions_resolve
 };
 
 static const char *copy_text(struct deletion *d, const char *text)
@@ -21,7 +27,7 @@ static const char *copy_text(struct deletion *d, const char *text)
 
 void deletions_note(struct meta *m, const struct sl_uuid *topic)
 {
-    if (m->standalone->adopted) { // the log is loaded, so a request is deleting it
+    if (m->standalone->adopted) { // loading is over, so a request is deleting the topic
         m->standalone->has_deleted = true;
         return;
     }
@@ -83,7 +89,7 @@ void deletions_finish(struct meta *m)
     deletions_forget(m);
 }
 
-// After a failure any later record does the same.
+// A failure of the append is ignored, because any later record shows the end of the deletion as well.
 void deletions_mark_end(struct meta *m)
 {
     struct recs rs;

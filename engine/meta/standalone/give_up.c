@@ -1,8 +1,13 @@
-// After `sluice log give-up --metadata`, a start completes what is left of the metadata, so that no record is
-// lost with it. The lost part may have created topics and partitions, raised leader epochs, given out
-// producer ids, and changed any topic's retention or cleanup policy.
+// Rebuilds a standalone broker's metadata after a part of it was lost, so that no topic's records are lost with it. This happens at the
+// first start after `sluice log give-up --metadata`, which leaves a flag file. The lost part may have created topics and partitions,
+// raised leader epochs, given out producer ids, and changed any topic's retention or cleanup policy. So give_up_complete:
+//   1. lists the partition directories of all log directories, and adds the topics and partitions that the metadata lacks;
+//   2. raises every leader epoch by EPOCH_GAP;
+//   3. turns off retention and compaction, except for internal topics and the schema registry's, and logs the old values;
+//   4. moves the next producer id far ahead.
 //
-// All changes are made in memory. They become durable together, with the snapshot that follows.
+// All changes are made in memory. They become durable together, with the snapshot that open_log.c writes next. Startup fails if a log
+// directory is offline or a partition cannot be read, since its topics would be missed.
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
@@ -18,6 +23,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+// New producer ids begin above the wall-clock time in ms times PIDS_PER_MS.
 enum { EPOCH_GAP = 1000, PIDS_PER_MS = 1024 };
 #define CENTURY_MS "3153600000000"
 
@@ -46,18 +52,20 @@ int give_up_end(const struct meta *m)
 }
 
 // ---- the partitions on the disks --------------------------------------------------------------------------
+// A partition directory.
 struct stored {
     char topic[TEXT_TOPIC_MAX + 1];
-    struct sl_uuid id; // zero: not known
-    int32_t partition, epoch;
-    uint32_t dir;
-    bool tiered;
+    struct sl_uuid id;        // the topic id in its partition.metadata; zero: not known
+    int32_t partition, epoch; // `epoch`: the highest leader epoch that its files or the journal show
+    uint32_t dir;             // the index of its log directory
+    bool tiered;              // it has a file sluice.tier
 };
 
+// The partition directories of all log directories.
 struct disks {
     struct stored *v;
     uint32_t n, cap;
-    uint32_t dir; // that is being listed
+    uint32_t dir; // the log directory that is being listed
 };
 
 static int add_stored(void *arg, const struct io_dirent *e)
@@ -123,7 +131,7 @@ static void set(struct meta *m, struct topic_state *t, const char *key, const ch
         sl_panic("out of memory");
 }
 
-// The partition's entry, which is created with this broker as its only replica.
+// Returns the partition's entry in the metadata. A missing one is created, with this broker as its only replica.
 static struct meta_partition *partition_of(struct meta *m, struct topic_state *t, int32_t partition)
 {
     static const struct sl_uuid ANYWHERE = {.b = {[15] = DIR_UNASSIGNED}};
@@ -140,7 +148,8 @@ static struct meta_partition *partition_of(struct meta *m, struct topic_state *t
     return &dp->p;
 }
 
-// NULL: the name is another topic's, which has directories too. Recovery keeps this one's as strays.
+// Returns the topic of a partition directory, and creates it if the metadata lacks it. Returns NULL if the directory has no topic id, if
+// that id has another name, or if the name belongs to another topic that has directories too. Recovery keeps such a directory as a stray.
 static struct topic_state *topic_of(struct meta *m, const struct disks *all, const struct stored *x)
 {
     struct topic_state *t = state_find_name(m, x->topic, strlen(x->topic));
@@ -148,7 +157,7 @@ static struct topic_state *topic_of(struct meta *m, const struct disks *all, con
         return t;
     if (sl_uuid_is_zero(&x->id) || state_find_id(m, &x->id) || (t && is_stored(all, &t->id)))
         return NULL;
-    if (t) // it was deleted and created again
+    if (t) // the topic was deleted, and created again under the same name
         state_remove_topic(m, t);
     t = must_have(state_add_topic(m, x->topic, strlen(x->topic), &x->id));
     bool compacted = internal_is_topic(t->name) && strcmp(t->name, "__share_group_state") != 0;
@@ -176,7 +185,7 @@ static void adopt(struct meta *m, const struct disks *all, const struct stored *
         set(m, t, "remote.storage.enable", "true");
 }
 
-// A lost batch may have had some of a topic's partitions.
+// Creates the partitions that are missing below the topic's highest, which a lost batch may have had, and raises all leader epochs.
 static void complete_partitions(struct meta *m, struct topic_state *t)
 {
     const struct draft *d = must_have(state_draft(m, t));
@@ -187,6 +196,7 @@ static void complete_partitions(struct meta *m, struct topic_state *t)
     }
 }
 
+// Step 3: the lost metadata may have raised the topic's retention, so nothing may be deleted by the old settings.
 static void keep_records(struct meta *m, struct topic_state *t)
 {
     const struct topic_config *c = t->frozen->config;
@@ -207,7 +217,7 @@ static void keep_records(struct meta *m, struct topic_state *t)
 }
 
 // ---- the rest ---------------------------------------------------------------------------------------------
-// The feature levels and users of a new log.
+// Applies the records with which a new metadata log begins, feature levels and users, since even those were lost.
 static int apply_bootstrap(struct meta *m, char *err, size_t cap)
 {
     if (meta_load_bootstrap(m, err, cap))
@@ -236,7 +246,8 @@ int give_up_complete(struct meta *m, char *err, size_t cap)
     rc = rc ? rc : meta_freeze_at_boot(m);
     for (struct topic_state *t = m->by_name; t && !rc; t = t->by_name.next)
         keep_records(m, t);
-    // A producer that got a used id would have its first batches taken for duplicates. The clock is ahead of all that were given out.
+    // A producer that got a used id would have its first batches taken for duplicates. The id that follows from the clock is above all
+    // ids that were given out.
     int64_t next = SL_MAX(m->next_pid, reactor_wall_ms(m->r) * PIDS_PER_MS) + (INT64_C(1) << 32);
     m->next_pid = next - next % PID_BLOCK;
     return rc;

@@ -1,8 +1,14 @@
-// A standalone broker records in its metadata log which directory has each partition: when it is created,
-// when recovery finds it elsewhere, when it is moved (S15), and when the directory goes offline.
+// A standalone broker records in its metadata log which log directory has each partition. It appends such records:
+//   - when a partition is created;
+//   - at startup, if recovery has found a partition in another directory, or has found it lost;
+//   - when a directory goes offline: its partitions lose their leader, and the broker's registration loses the directory;
+//   - when a partition is moved. That record is the one durable step that decides the move (S15).
 //
-// Kafka's controller leaves a new partition UNASSIGNED, and the broker reports its choice later. This broker
-// has both roles, so it appends the same records together.
+// Kafka's controller leaves a new partition UNASSIGNED, and the broker reports its choice later. This broker has both roles, so it
+// appends the same records together.
+//
+// If the records for an offline directory cannot be appended, as on a full disk, a timer tries again. A move whose record fails gets an
+// error.
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/must.h"
@@ -15,6 +21,7 @@
 
 static const uint64_t RETRY_NS = 1000ull * 1000 * 1000;
 
+// Adds the record that assigns the partition's only replica to the directory with index `dir`, or to LOST if that is negative.
 static void add_directory(struct meta *m, struct recs *rs, const struct sl_uuid *topic, int32_t partition,
                           int dir)
 {
@@ -48,6 +55,7 @@ int meta_dir_for(struct meta *m, const struct meta_partition *p, bool anywhere)
     return dirs_choose(m, &m->standalone->boot_placing);
 }
 
+// Notes a partition for dirs_add_found. `dir` is -1 for a lost one.
 static void note_place(struct meta *m, const struct meta_topic *t, int32_t partition, int dir)
 {
     if (!VEC_ROOM(m->standalone->found, m->standalone->found_n, m->standalone->found_cap))
@@ -84,8 +92,9 @@ void dirs_add_found(struct meta *m, struct recs *rs, bool lost)
         qsort(m->standalone->found, m->standalone->found_n, sizeof(*m->standalone->found), found_cmp);
     for (uint32_t i = 0; i < m->standalone->found_n; i++) {
         const struct found_part *f = &m->standalone->found[i];
-        if (f->alone &&
-            lost == (f->dir < 0)) // where a larger cluster's other replicas lie is not ours to say
+        // Partitions with several replicas are left out: the record would have to name the directories of the other brokers' replicas
+        // too.
+        if (f->alone && lost == (f->dir < 0))
             add_directory(m, rs, &f->topic, f->partition, f->dir);
     }
 }
@@ -109,6 +118,7 @@ void dirs_note_offline(struct meta *m, uint32_t dir)
         m->standalone->dirs_due |= 1ull << dir;
 }
 
+// Adds a record without a leader for each partition that this broker leads in the directory.
 static void add_offline(struct meta *m, struct recs *rs, const struct sl_uuid *dir)
 {
     struct kp_partition_change_record r;
@@ -125,6 +135,7 @@ static void add_offline(struct meta *m, struct recs *rs, const struct sl_uuid *d
         }
 }
 
+// Adds the record that limits the broker's registration to the directories that are still online.
 static void add_remaining(struct meta *m, struct recs *rs)
 {
     struct kp_broker_registration_change_record r;
@@ -154,7 +165,7 @@ void dirs_offline(struct meta *m)
     add_remaining(m, &rs);
     int rc = meta_append(m, &rs, true);
     recs_free(&rs);
-    if (rc && !m->broken) { // nothing of it is in the log: the metadata log's disk is full
+    if (rc && !m->broken) { // the append was refused, as on a full disk, and can be repeated
         m->standalone->dirs_due |= due;
         m->standalone->dirs_waiting = true;
         if (!m->standalone->reopen.armed)
@@ -164,6 +175,7 @@ void dirs_offline(struct meta *m)
 }
 
 // ---- moves --------------------------------------------------------------------------------------------------
+// Appends and publishes the record that assigns this broker's replica to the directory a->to.
 static int record(struct meta *m, const struct move_assignment *a, const struct meta_partition *p)
 {
     struct kp_partition_change_record r;

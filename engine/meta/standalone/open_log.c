@@ -1,7 +1,14 @@
-// At startup a standalone broker loads its metadata (survey.h), and then recovers or creates its metadata log.
+// At startup a standalone broker loads its metadata, and opens its metadata log (meta_load):
+//   1. The *survey* (survey.h) reads the newest intact snapshot and the log after it, and this file applies each batch to the state.
+//   2. The metadata log is recovered for further appends, or created if the directory is new.
+//   3. The log's leader epoch is raised.
 //
-// A log that cannot be continued is replaced: a snapshot of what was loaded becomes durable, and an empty log starts there. Until
-// then nothing is removed that was loaded, so a start that is interrupted finds the same metadata again.
+// If committed metadata is missing, startup fails, unless the operator has run `sluice log give-up --metadata`. Then give_up.c completes
+// what is left from the partitions on the disks.
+//
+// After such a loss, or if all metadata was loaded but the log's files are corrupt, the log is *replaced*: a snapshot of the loaded state
+// becomes durable, the old files go, and an empty log starts at the snapshot. Nothing that was loaded is removed before that snapshot is
+// durable, so a start that is interrupted finds the same metadata again.
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
@@ -18,7 +25,7 @@
 
 // ---- the directory ----------------------------------------------------------------------------------------
 struct survey {
-    char other[256]; // a directory that is not ours
+    char other[256]; // the name of a subdirectory that a new log directory would not have; empty: none
 };
 
 static int survey_dir(void *arg, const struct io_dirent *e)
@@ -36,7 +43,7 @@ static void log_settings(const struct config *cfg, struct log_config *out)
     *out =
         (struct log_config){.segment_bytes = (uint32_t)SL_MIN(bytes, (int64_t)INT32_MAX),
                             .segment_ms = cfg_int(cfg, CFG_METADATA_LOG_SEGMENT_MS),
-                            .retention_ms = -1, // trim.c
+                            .retention_ms = -1, // trim.c applies the metadata's retention instead
                             .retention_bytes = -1,
                             .file_delete_delay_ms = cfg_int(cfg, CFG_INTERNAL_METADATA_DELETE_DELAY_MILLIS),
                             .index_interval_bytes = 4096,
@@ -65,7 +72,7 @@ int meta_restore_dir(const struct meta *m)
 {
     char path[SL_PATH_BYTES];
     struct io_stat st;
-    // Without that file the disk is not mounted, or all of it is lost.
+    // Without meta.properties the disk is not mounted, or all of it is lost, so nothing may be created here.
     snprintf(path, sizeof(path), "%s/meta.properties", m->dir);
     int rc = fio_stat(path, &st);
     snprintf(path, sizeof(path), "%s/%s-0", m->dir, META_TOPIC_NAME);
@@ -74,12 +81,13 @@ int meta_restore_dir(const struct meta *m)
     return rc ? rc : restore_identity(m);
 }
 
-// A log without its bootstrap records has nothing to lose, and gives no snapshot.
+// Whether a snapshot can replace the log. A log without its bootstrap records has nothing to lose, and too little for a snapshot.
 static bool is_replaceable(const struct meta *m)
 {
     return state_feature(m, "metadata.version") != 0;
 }
 
+// Recovers the metadata log. If its partition.metadata is missing or corrupt, this writes the file again and repeats the recovery.
 static int recover_log(struct meta *m, struct log_env *env, const struct log_config *lc, char *err,
                        size_t cap)
 {
@@ -101,7 +109,8 @@ static int recover_log(struct meta *m, struct log_env *env, const struct log_con
     return rc ? rc : log_recover(env, m->dir, META_TOPIC_NAME, &meta_topic_uuid, 0, &left, lc, out, err, cap);
 }
 
-// Recovery does not read all that the first append will. -EBADMSG: the log cannot be continued.
+// Checks that the recovered log ends where the loaded metadata does, and reads what the first append will need of the active segment,
+// which recovery has not read. Returns -EBADMSG if the log cannot be continued.
 static int check_recovered(const struct meta *m)
 {
     struct log_ends e;
@@ -117,7 +126,8 @@ static int check_recovered(const struct meta *m)
     return rc;
 }
 
-// The log itself; created when the directory was only just formatted.
+// Recovers the log, or creates it if the directory was only just formatted. A directory that has other subdirectories but no metadata log
+// is refused, since metadata.log.dir is probably wrong.
 static int open_log(struct meta *m, struct log_env *env, char *err, size_t cap)
 {
     struct log_config lc;
@@ -138,6 +148,7 @@ static int open_log(struct meta *m, struct log_env *env, char *err, size_t cap)
 }
 
 // ---- replacing the log ------------------------------------------------------------------------------------
+// Whether the file belongs to the old log: it is a segment, or any snapshot but the new one.
 static bool is_replaced(void *arg, const struct io_dirent *e)
 {
     const struct meta *m = arg;
@@ -147,7 +158,7 @@ static bool is_replaced(void *arg, const struct io_dirent *e)
     return replay_segment_base(e) >= 0;
 }
 
-// `keeps`: they may have settings that only a person can still read.
+// Removes the old log's files. With `keeps` they are only renamed, since a person may still be able to read lost settings from them.
 static int remove_replaced(struct meta *m, const char *dir, bool keeps)
 {
     char path[SL_PATH_BYTES], kept[SL_PATH_BYTES + sizeof(GIVEN_UP_SUFFIX)];
@@ -162,7 +173,7 @@ static int remove_replaced(struct meta *m, const char *dir, bool keeps)
     return rc ? rc : fio_sync_dir(dir);
 }
 
-// Its records were never applied, and its end is lost or was never written.
+// Discards an open metadata transaction. Its records were never applied, and its end is lost or was never written.
 static void drop_transaction(struct meta *m)
 {
     m->in_txn = false;
@@ -170,6 +181,7 @@ static void drop_transaction(struct meta *m)
     recs_init(&m->txn_recs);
 }
 
+// Writes a snapshot at m->next_offset, removes the old files, and opens an empty log at that offset.
 static int replace_log(struct meta *m, struct log_env *env, bool keeps_files, char *err, size_t cap)
 {
     char dir[SL_DIR_BYTES];
@@ -199,7 +211,8 @@ static int replace_log(struct meta *m, struct log_env *env, bool keeps_files, ch
                             err, cap);
 }
 
-// All metadata is loaded, so whatever recovery finds damaged is not needed.
+// All metadata is loaded by now, so whatever recovery finds corrupt is not needed, and the log can be replaced. That is also done if the
+// survey has `fell_back` to an older snapshot.
 static int open_or_replace(struct meta *m, struct log_env *env, bool fell_back, char *err, size_t cap)
 {
     int rc = fell_back && is_replaceable(m)
@@ -215,6 +228,7 @@ static int open_or_replace(struct meta *m, struct log_env *env, bool fell_back, 
 }
 
 // ---- loading ----------------------------------------------------------------------------------------------
+// Reads the epoch from quorum-state, and refuses a directory whose file names other voters.
 static int load_quorum(struct meta *m, char *err, size_t cap)
 {
     struct quorum_state q;
@@ -235,11 +249,13 @@ struct loading {
     size_t cap;
 };
 
+// The survey's visitor. A batch that begins above `from` follows lost records, among which an open transaction may have ended. Any batch
+// shows that the topic deletions before it were finished (deletions.h).
 static int apply_batch(struct meta_survey *s, const uint8_t *p, const struct batch_info *b, int64_t from)
 {
     struct loading *x = SL_CONTAINER_OF(s, struct loading, survey);
     if (from == INT64_MIN && !s->snapshot && !batch_info_is_control(b))
-        return 0; // bootstrap records
+        return 0; // a snapshot at offset 0 has bootstrap records, which the log repeats
     if (from >= 0 && b->base_offset > from)
         drop_transaction(x->m);
     deletions_forget(x->m);

@@ -1,5 +1,11 @@
-// A standalone broker repairs its metadata log from memory: it writes a snapshot at the log's end, lets the log start there, and removes
-// the older snapshots. The order is that of trim.c. The log's shard checks the segments, and this file the rest.
+// Finds corrupt or missing metadata files of a running standalone broker, and repairs them from the metadata in memory.
+//
+// The log's shard checks the segments. standalone_scrub checks the snapshots and quorum-state, and a shutdown checks that the active
+// segment still exists. meta_repair then writes a snapshot at the log's end, moves the log start there so that the old segments go,
+// removes the older snapshots, and writes quorum-state again. As in trim.c, the snapshot is durable before anything is removed.
+//
+// A repair that fails is logged, and tried again after 10 s at the earliest, and once more at shutdown. Until it succeeds, the memory may
+// be the only whole copy of the metadata.
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
@@ -12,8 +18,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+// The least time between two repairs; ten times that after a failure.
 static const uint64_t RETRY_NS = 1000000000;
 
+// Returns -EUCLEAN if quorum-state is corrupt, or has another epoch or voter; else 0 or -errno. Sets `path` for the report.
 static int check_quorum_state(const struct meta *m, char *path, size_t cap)
 {
     struct quorum_state q;
@@ -28,6 +36,7 @@ static int check_quorum_state(const struct meta *m, char *path, size_t cap)
     return rc;
 }
 
+// Checks that a snapshot reaches the log start, and that all snapshots are whole. After an error `path` names the file.
 static int check_snapshots(struct meta *m, const struct raft_pace *pace, char *path, size_t cap)
 {
     struct snapshots all;
@@ -46,7 +55,7 @@ static int check_snapshots(struct meta *m, const struct raft_pace *pace, char *p
     return rc;
 }
 
-// Appends to a removed file succeed.
+// Whether the active segment's file was removed. Appends would not notice that, since writes to a removed file succeed.
 static bool lacks_active_segment(const struct meta *m, char *path, size_t cap)
 {
     struct io_stat st;
@@ -71,13 +80,14 @@ void standalone_scrub(struct meta *m, const struct raft_pace *pace)
         return;
     int rc = check_snapshots(m, pace, path, sizeof(path));
     rc = rc ? rc : check_quorum_state(m, path, sizeof(path));
+    // If a repair has run meanwhile, the finding may be out of date.
     if (raft_is_damage(rc) && repair_at == s->repair_at && is_running(m)) {
         raft_report_damage(rc, path);
         s->damaged = true;
     }
 }
 
-// The shard has tried to repair it from its cache.
+// Whether a segment is corrupt, and the shard has failed to repair it from its cache.
 static bool has_damaged_segment(const struct log *l)
 {
     const struct segment *s = log_doubted_segment(l, -1);
@@ -106,7 +116,7 @@ static int remove_older_snapshots(const struct meta *m)
     return rc;
 }
 
-// Only a segment with a record can be rolled.
+// Appends a NoOpRecord if the active segment is empty, because only a segment with a record can be rolled.
 static int fill_active_segment(struct meta *m)
 {
     struct recs rs;
@@ -129,7 +139,7 @@ static int replace_segments(struct meta *m)
     if (rc)
         return rc;
     struct segment *active = log_segment_at(m->standalone->adopted, INT64_MAX);
-    if (removed && active->size) // so that retention takes it too
+    if (removed && active->size) // flag it as corrupt, so that the move of the log start removes it too
         active->damage.no_copy = true;
     return meta_start_log_at(m, m->next_offset);
 }
@@ -155,7 +165,8 @@ void meta_repair(struct meta *m)
                m->dir, (long long)m->next_offset);
 }
 
-// The memory is the last copy of a removed directory, and the scrubber's next pass may be days away.
+// Checks for a removed metadata directory before the broker exits. The memory would be its last copy, and the scrubber's periodic checks
+// may not have noticed yet.
 void meta_repair_at_stop(struct meta *m)
 {
     char path[SL_PATH_BYTES];

@@ -1,4 +1,11 @@
-// This is the backend of a standalone broker. It appends to the metadata log through that log's shard.
+// The metadata backend of a standalone broker (engine/meta/backend.h): its table of callbacks, its appends, and the choice of its
+// background tasks. There is no quorum. The metadata log is a partition of a shard, and a batch is committed when it is durable there.
+//
+// `append` encodes the records as one batch, sends that to the shard, waits until it is durable, and applies the records to the state.
+//
+// If the shard refuses the batch, as on a full disk, nothing of it is in the log, and the caller may try again. Records that lead to free
+// space get a second attempt, with space from the directory's ballast file. After any other error it is unknown what the log holds, so
+// m->broken is set, and all appends fail until the next start.
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/batch/record.h"
@@ -8,8 +15,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-// One batch to the metadata log; returns when it is durable. The offsets are known beforehand: nobody else
-// appends there.
+// Appends one batch to the metadata log, and returns when it is durable. Its offsets are known beforehand, since nobody else appends
+// there.
 static int append_once(struct meta *m, const uint8_t *batch, size_t n, uint32_t count)
 {
     struct meta_wait w = {0};
@@ -21,10 +28,11 @@ static int append_once(struct meta *m, const uint8_t *batch, size_t n, uint32_t 
         return -EIO;
     call_shard(m, shard_of(&meta_topic_uuid, 0, m->placement.shards), SHARD_APPEND, &a, &w);
     call_wait(&w, 0);
-    if (part.error && part.refused) { // a full disk, say: nothing of it is in the log
+    if (part.error && part.refused) { // as on a full disk; nothing of the batch is in the log
         sl_log(SL_WARN, "meta", "an append to the metadata log was refused: %s %s", kerr_name(part.error),
                part.error_text);
-        int lacking = shortage_now(m->r); // the log's shard is on this reactor
+        // Tell a lack of descriptors or memory from a full disk. The log's shard is on this reactor.
+        int lacking = shortage_now(m->r);
         return lacking ? lacking : -ENOSPC;
     }
     if (part.error) {
@@ -65,7 +73,8 @@ static bool record_has(const struct raft_record *record, const char *text)
     return memmem(record->p, record->n, text, strlen(text)) != NULL;
 }
 
-// Whether they delete a topic, or change nothing but settings, among them a retention. A record's second byte is its type.
+// Whether the records delete a topic, or change nothing but settings, among them a retention or a cleanup policy. A record's second byte
+// is its type.
 static bool may_free_space(const struct raft_record *v, uint32_t count)
 {
     bool only_settings = true, retention = false;
@@ -107,6 +116,7 @@ static int append(struct meta *m, const struct raft_record *v, uint32_t count)
     return rc;
 }
 
+// Offline directories and repairs go before waiting requests. Reopening partitions and trimming the log wait until no request does.
 static meta_task *next_task(const struct meta *m, bool idle)
 {
     const struct standalone *s = m->standalone;

@@ -1,4 +1,13 @@
-// See survey.h.
+// Reads a standalone broker's metadata files without changing them, and decides whether they hold all that was committed (survey.h).
+//
+//   1. walk_snapshots finds the newest intact snapshot, and passes its batches to the caller's visitor.
+//   2. The *committed end*, the offset that the log is known to have reached, is taken from the journal after a crash (ask_journal), and
+//      otherwise from the other files (ask_files). The journal's entries are kept, since the segments may lack their bytes.
+//   3. walk_log passes on the intact batches after the snapshot, in the order of their offsets, until one is missing.
+//   4. If they end below the committed end, metadata is lost, and `refuse` says which offsets and where.
+//
+// A corrupt snapshot is passed over for an older one. Corrupt bytes after the committed end are a torn write, and no error. With
+// accepts_loss the walk goes on after missing offsets, and only counts the gaps.
 #include "engine/meta/standalone/survey.h"
 
 #include "engine/base/canary.h"
@@ -15,25 +24,29 @@
 #include <errno.h>
 #include <stdio.h>
 
-enum { STOP = 1 };
+enum { STOP = 1 }; // a positive result that ends the walk over the log without an error
 
 struct walk {
     struct meta_survey *s;
-    char dir[SL_DIR_BYTES];
-    struct recover_dir files;
-    int64_t from; // the first offset that is needed of the log
+    char dir[SL_DIR_BYTES];   // the metadata log's directory
+    struct recover_dir files; // the files in it; `logs` also gets the segments that only the journal has
+    int64_t from;             // the first offset that is needed of the log: the snapshot's, or 0
 
-    struct store_log *sl;        // NULL: no journal describes the log
-    struct store_entry *entries; // those that the snapshot does not replace
+    struct store_log *sl;        // what the journal has of the log; NULL: nothing
+    struct store_entry *entries; // the journal's entries whose bytes the snapshot does not make needless
     uint32_t entries_n, entries_cap;
-    struct arena payloads; // of streamed entries
-    int64_t journal_end;
-    bool unconfirmed; // an earlier release's direct batch may be torn (S2)
+    // Copies of their bytes, if the journal is streamed because it does not fit in memory.
+    struct arena payloads;
+    int64_t journal_end; // the offset after the journal's last batch
+    // An earlier release wrote a batch straight to its segment, and no later entry confirms that it was synced. That batch may be torn,
+    // so neither it nor a later batch counts as committed (S2).
+    bool unconfirmed;
 
+    // For the error message: a corrupt snapshot, and a file that could not be read.
     char bad_snapshot[SL_PATH_BYTES], unreadable[SL_PATH_BYTES];
-    int64_t last_segment; // where the last visited batch ends; -1: there is none
-    uint64_t last_pos;
-    int64_t resumes; // the offset of the sound batch after the first gap; 0: none
+    int64_t last_segment; // the base offset of the segment with the last visited batch; -1: none
+    uint64_t last_pos;    // the byte position at which that batch ends
+    int64_t resumes;      // the offset of the intact batch after a gap; 0: none
 };
 
 static void note_committed(struct walk *w, int64_t end)
@@ -42,7 +55,8 @@ static void note_committed(struct walk *w, int64_t end)
 }
 
 // ---- snapshots --------------------------------------------------------------------------------------------
-// `s` NULL: nothing is visited.
+// Reads a snapshot, and visits its batches unless `s` is NULL. Returns -EBADMSG unless intact batches follow each other from the first
+// byte up to a footer, or -EIO if an unreadable block may be the cause.
 static int read_snapshot(const char *path, struct meta_survey *s)
 {
     struct batch_search x = {0};
@@ -81,7 +95,7 @@ static int walk_snapshots(struct walk *w)
             rc = s->visit ? read_snapshot(path, s) : 0;
         } else if (rc == -EBADMSG || rc == -EIO) {
             memcpy(rc == -EIO ? w->unreadable : w->bad_snapshot, path, sizeof(path));
-            note_committed(w, 1); // that of offset 0 has the log's first records
+            note_committed(w, 1); // even a snapshot at offset 0 shows that there were records
             s->fell_back = true;
             rc = 0;
         }
@@ -91,7 +105,7 @@ static int walk_snapshots(struct walk *w)
 }
 
 // ---- the committed end ------------------------------------------------------------------------------------
-// Recovery takes such a segment as its file has it.
+// Whether the segment's file is complete without the journal. Recovery takes such a segment as it is.
 static bool is_finished(const struct store_log *sl, int64_t base)
 {
     return !sl || base < sl->settled || (sl->has_checkpoint && base < sl->ckpt.segment_base);
@@ -107,7 +121,7 @@ static void add_segment(struct walk *w, int64_t base)
     logs->v[logs->n++] = base;
 }
 
-// The distance between snapshots bounds this memory, whatever the journal's size (S4).
+// Keeps a journal entry for step 3. The distance between snapshots bounds this memory, whatever the journal's size (S4).
 static void keep_entry(struct walk *w, struct store_entry se)
 {
     uint32_t head, tail;
@@ -119,9 +133,10 @@ static void keep_entry(struct walk *w, struct store_entry se)
     }
     MUST_ROOM(w->entries, w->entries_n, w->entries_cap);
     w->entries[w->entries_n++] = se;
-    add_segment(w, se.e.segment_base); // its file may have no name yet (S9)
+    add_segment(w, se.e.segment_base); // after a crash the segment may exist only in the journal (S9)
 }
 
+// Takes the journal's entries of the log, or one window of them if they are streamed, and raises the committed end.
 static void take_entries(struct store_log *sl)
 {
     struct walk *w = sl->consumer;
@@ -156,7 +171,7 @@ static int ask_journal(struct walk *w, char *err, size_t cap)
     return rc;
 }
 
-// None of this depends on .kafka_cleanshutdown, which a refused start has removed.
+// Finds the committed end without a journal. None of this depends on .kafka_cleanshutdown, which a refused start has removed.
 static void ask_files(struct walk *w)
 {
     const struct offsets *logs = &w->files.logs;
@@ -167,11 +182,12 @@ static void ask_files(struct walk *w)
     points_free(&sizes);
     if (!SL_CANARY(METADATA_TAIL_IS_TORN))
         note_committed(w, recover_last_snapshot(&w->files));
-    if (logs->n) // later segments may be among what was given up with a journal
+    // After the loss of a journal only the first segment counts: later ones may be among what the operator has discarded with it.
+    if (logs->n)
         note_committed(w, logs->v[store_lost_journal(w->s->store) ? 0 : logs->n - 1]);
 }
 
-// A topic's record is durable before its directories (S3).
+// A partition directory shows that the metadata was not empty, because a topic's record is durable before its directories are made (S3).
 static int note_partition(void *walk, const struct io_dirent *e)
 {
     note_committed(walk, meta_parse_partition_dir(e, &(size_t){0}) >= 0);
@@ -179,7 +195,7 @@ static int note_partition(void *walk, const struct io_dirent *e)
 }
 
 // ---- the log ----------------------------------------------------------------------------------------------
-// Beyond the committed end, the file may have batches of an earlier run.
+// Whether the journal has an entry for exactly this batch. Beyond the committed end, the file may have batches of an earlier run.
 static bool journal_has(const struct walk *w, const struct batch_info *b)
 {
     for (uint32_t i = w->entries_n; i-- > 0;)
@@ -188,7 +204,8 @@ static bool journal_has(const struct walk *w, const struct batch_info *b)
     return false;
 }
 
-// 0, STOP or -errno.
+// Visits the batch if it continues the metadata. An intact batch after a gap shows that the missing offsets were committed, unless a
+// journal, or the loss of one, explains it. Returns 0, STOP or -errno.
 static int take_batch(struct walk *w, const struct batch_search *x, const uint8_t *p,
                       const struct batch_info *b)
 {
@@ -216,7 +233,8 @@ static int take_batch(struct walk *w, const struct batch_search *x, const uint8_
     return rc;
 }
 
-// Skips what the snapshot holds, and returns the offset at x->pos. The index is a hint (S10), which the batch must confirm.
+// Moves x->pos past the batches that the snapshot holds, as far as the journal or the offset index shows, and returns the offset there.
+// The index is only a hint (S10), which the batch must confirm.
 static int64_t seek(const struct walk *w, struct batch_search *x)
 {
     struct batch_info b;
@@ -238,6 +256,7 @@ static int64_t seek(const struct walk *w, struct batch_search *x)
     return agrees ? b.base_offset : x->base;
 }
 
+// Returns the length in bytes that the segment has according to the journal.
 static uint64_t journalled_size(const struct walk *w, int64_t base)
 {
     uint64_t size = w->sl->has_checkpoint && w->sl->ckpt.segment_base == base ? w->sl->ckpt.end_position : 0;
@@ -249,7 +268,8 @@ static uint64_t journalled_size(const struct walk *w, int64_t base)
     return size;
 }
 
-// Whether the batch just found is followed by its successor, or by the segment that begins at `upto`. 1, 0 or -errno; finds it again.
+// Returns 1 if the batch just found is directly followed by its successor, or ends the file while the next segment begins at its end
+// offset, `upto`. Otherwise returns 0, or -errno. It reads the batch again, so that *p and *b stay valid.
 static int is_continued(struct batch_search *x, int64_t upto, const uint8_t **p, struct batch_info *b)
 {
     uint64_t after = x->pos, pos = after - b->size;
@@ -262,7 +282,7 @@ static int is_continued(struct batch_search *x, int64_t upto, const uint8_t **p,
     return rc == 1 ? agrees : rc < 0 ? rc : -EIO;
 }
 
-// `upto`: where the next segment begins; -1: there is none.
+// Visits the batches of one segment. `upto` is the next segment's base offset, or -1 if there is none.
 static int walk_segment(struct walk *w, int64_t base, int64_t upto)
 {
     struct batch_search x = {.base = base, .entries = w->entries, .entries_n = w->entries_n};
@@ -276,8 +296,9 @@ static int walk_segment(struct walk *w, int64_t base, int64_t upto)
     int64_t next = rc ? base : seek(w, &x);
     uint64_t pos = x.pos;
     for (; !rc && (rc = batch_search_next(&x, &p, &b)) == 1; pos = x.pos) {
-        // No CRC covers the base offset, so it is believed only where damage has interrupted the count, or where the next batch
-        // confirms a gap in what the snapshot holds: earlier releases dropped damaged batches below the log start.
+        // No CRC covers a base offset, so a batch must have the offset that follows from counting. A higher one is believed only after
+        // corrupt bytes, or if it lies within what the snapshot holds and the next batch confirms it: earlier releases dropped corrupt
+        // batches below the log start.
         bool skips = b.base_offset > next && b.base_offset <= w->from && !SL_CANARY(REPAIRED_GAP_REFUSED);
         rc = x.pos != pos + b.size ? 1 : skips ? is_continued(&x, upto, &p, &b) : 0;
         if (rc < 0)
@@ -289,13 +310,14 @@ static int walk_segment(struct walk *w, int64_t base, int64_t upto)
     }
     if (x.unreadable)
         memcpy(w->unreadable, path, sizeof(path));
-    // What cannot be read is not taken for a torn write (S5).
+    // A block that cannot be read is not taken for a torn write, so its records count as committed (S5).
     if (x.unreadable && rc >= 0 && !store_takes_unreadable(w->s->store) && (rc == STOP || pos < x.size))
         note_committed(w, w->sl ? w->journal_end : w->s->end + 1);
     batch_search_close(&x);
     return rc;
 }
 
+// Step 3. It begins with the last segment that has batches and whose base offset is at most w->from.
 static int walk_log(struct walk *w)
 {
     const struct offsets *logs = &w->files.logs;

@@ -1,4 +1,9 @@
-// A standalone broker writes its snapshots with the quorum's encoder, and names itself as the only voter.
+// Writes the snapshots of a standalone broker's metadata. They use the quorum's encoder, and name the broker as the only voter.
+//
+// The worker calls snapshot_maybe after each request. A snapshot is due after metadata.log.max.record.bytes.between.snapshots, or after
+// metadata.log.max.snapshot.interval.ms if anything was appended. Then trim.c may remove older snapshots and segments.
+//
+// If the write fails, that is logged, and the log still holds everything. The next attempt comes when a snapshot is due again.
 #include "engine/meta/standalone/standalone_private.h"
 
 #include "engine/base/canary.h"
@@ -51,6 +56,8 @@ int snapshot_store(struct meta *m)
     return rc;
 }
 
+// No snapshot is written inside a metadata transaction, or if the log has had records that a snapshot cannot represent. The notes of
+// deleted topics must be durable first (engine/meta/tombstones.h), since a snapshot drops their removal records.
 int snapshot_write(struct meta *m)
 {
     m->standalone->snapshot_bytes = 0;
