@@ -1,6 +1,12 @@
-// ABORTED_COPY_FILE saves a start one read for each closed segment with aborted transactions. It is their .txnindex files one after
-// the other, and only a hint: a part of it stands for a file if it matches that file's row of checksums, and the file has its size and is
-// older than the copy. So Kafka and earlier releases may change the indexes. Silent damage to such a file is left to the scrubber.
+// This file writes and reads ABORTED_COPY_FILE (sluice.aborted.copy), which holds the .txnindex files of a log's closed segments one
+// after the other. With the copy, startup reads one file for each log instead of one for each segment that has aborted transactions.
+//
+// The copy is encoded from the list in memory (aborted.h), and is written again once it lacks enough indexes. Startup uses a part of the
+// copy in place of an index file only if the part matches that file's checksum (its *row* in ABORTED_SUMS_FILE), and the file has the
+// same size and is older than the copy. So Kafka and earlier releases may change the indexes.
+//
+// The copy is only a hint. If it is missing, damaged or outdated, the index files are read. If space or memory is short, it is not
+// written. Silent damage to an index file that was not read is left to the scrubber.
 #include "engine/base/crc32c.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
@@ -10,8 +16,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { COPY_MAX = 16 << 20, INDEX_MAX = 128 << 10 }; // bytes; a larger index is worth its own read
-// It is replaced when it lacks so many indexes, and that share of all.
+// The largest copy, and the largest index that goes into it, in bytes. A larger index is worth its own read.
+enum { COPY_MAX = 16 << 20, INDEX_MAX = 128 << 10 };
+// The copy is replaced when it lacks at least UNCOPIED_MIN indexes, and at least one in UNCOPIED_SHARE.
 enum { UNCOPIED_MIN = 4, UNCOPIED_SHARE = 8 };
 
 void log_aborted_read_copy(const struct log *l, struct aborted_copy *out)
@@ -26,13 +33,14 @@ void log_aborted_read_copy(const struct log *l, struct aborted_copy *out)
         out->modified_ms = st.modified_ms;
 }
 
+// Returns the offset of the abort marker in the copy's entry `i`, or -1 if that entry cannot be decoded.
 static int64_t marker_at(const struct aborted_copy *copy, size_t i)
 {
     struct aborted_txn t;
     return aborted_txn_decode(copy->p + i * TXN_INDEX_ENTRY_SIZE, &t) ? -1 : t.last_offset;
 }
 
-// The place of the first entry whose marker is at or after `offset`.
+// Returns the number of the first entry whose marker is at or after `offset`.
 static size_t place_of(const struct aborted_copy *copy, int64_t offset)
 {
     return SL_LOWER_BOUND(size_t, i, copy->n / TXN_INDEX_ENTRY_SIZE, marker_at(copy, i) < offset);
@@ -54,6 +62,7 @@ const uint8_t *log_aborted_find_copy(const struct log *l, const struct aborted_c
     return matches && !fio_stat(path, &st) && st.size == *n && st.modified_ms < copy->modified_ms ? p : NULL;
 }
 
+// Consecutive writes of the same segment's index count once.
 void log_aborted_note_uncopied(struct log *l, int64_t base, size_t bytes)
 {
     struct aborted_list *x = &l->aborted;
@@ -61,6 +70,7 @@ void log_aborted_note_uncopied(struct log *l, int64_t base, size_t bytes)
     x->last_written = base;
 }
 
+// Appends the entries of the segment [base, next) to `out`, unless they exceed one of the size limits.
 static int append_segment(const struct aborted_list *x, int64_t base, int64_t next, struct sbuf *out)
 {
     uint8_t entry[TXN_INDEX_ENTRY_SIZE];

@@ -1,5 +1,13 @@
-// This file reads the aborted transactions of a log from its batches. That replaces a damaged or missing
-// .txnindex, and verifies the entries that go into the remote store or decide what compaction removes.
+// This file derives a log's aborted transactions from its batches, in a fiber. The contracts are in aborted.h. A scan has two uses:
+// - At startup it rebuilds a damaged or missing .txnindex. It then reads only batch headers and transaction markers.
+// - Later it verifies the entries before they go into the remote store or decide what compaction removes. It then checks every batch's
+//   CRC. Wrong entries are corrected in memory and on disk, with a warning.
+//
+// A scan begins at the base of a segment, takes the transactions that are open there from the producer snapshot, and feeds each batch to
+// a txn_walk (format/txn_walk.h), which yields an entry for each aborted transaction. The list remembers which offsets are verified.
+//
+// A damaged batch ends the scan with -EBADMSG, and its segment is reported for a check and repair. A verifying scan ends with -ECANCELED
+// when the shard stops, or when a truncation, a move or a deletion takes the log. -ESTALE means that retention has overtaken the scan.
 #include "engine/base/vec.h"
 #include "engine/batch/filler.h"
 #include "engine/log/format/txn_walk.h"
@@ -10,15 +18,16 @@
 
 struct scan {
     struct log *l;
-    struct txn_walk walk;
-    struct aborted_list found;
-    bool verifies; // it checks every CRC, and gives way to a truncation
-    int64_t limit; // the offset at which it ends
-    uint8_t *batch;
+    struct txn_walk walk;      // the open transactions, and the next offset
+    struct aborted_list found; // the entries that the batches have yielded so far
+    bool verifies;             // the scan checks every CRC, and gives way to a truncation
+    int64_t limit;             // the offset at which the scan ends
+    uint8_t *batch;            // buffer for a batch that is not wholly in the window of headers
     uint32_t batch_cap;
-    bool over;
+    bool over; // the scan has reached `limit`
 };
 
+// Points *out to the whole batch at `pos`: into the window of `headers` if the batch lies there, or else to a copy in sc->batch.
 static int read_batch(struct scan *sc, const struct segment_scan *headers, uint32_t pos, uint32_t size,
                       const uint8_t **out)
 {
@@ -41,7 +50,7 @@ static int scan_batch(struct scan *sc, const struct segment_scan *headers, uint3
     struct aborted_list *found = &sc->found;
     struct aborted_txn entry;
     const uint8_t *batch = NULL;
-    // Damage may have taken a marker's control flag.
+    // Damage may have cleared a marker's control flag, so any transactional batch of a marker's size is checked too.
     bool may_be_marker =
         batch_info_is_control(b) || (batch_info_is_transactional(b) && b->size <= FILLER_BYTES_MAX);
     int rc = sc->verifies || may_be_marker ? read_batch(sc, headers, pos, b->size, &batch) : 0;
@@ -65,7 +74,7 @@ static bool has_expired(const struct log *l, int64_t base)
     return base < l->segments[0]->base_offset;
 }
 
-// -ESTALE: retention has removed the segment, which needs life_lock.
+// Returns -ESTALE if retention removes the segment meanwhile. That cannot happen while the caller holds life_lock.
 static int scan_segment(struct scan *sc, struct segment *s)
 {
     const struct log *l = sc->l;
@@ -89,9 +98,11 @@ static int scan_segment(struct scan *sc, struct segment *s)
     return rc;
 }
 
-// Transactions that began earlier may have their records in the remote store, and the next footers have to list them (T1).
-// Without a store, a compacted log's index is not judged by them: their markers may be gone, and they would seem open for ever.
-// A rebuild does take them, which can only make its entries begin too early, among offsets that have no records of that producer.
+// Starts the walk at the segment `base`, with the transactions that the producer snapshot lists as open there. Their records may be in
+// the remote store, and the footers of the next uploaded objects have to list them (T1).
+// The snapshot is ignored when a compacted log without tiering is verified: the markers of those transactions may be gone, and they would
+// seem open for ever. A rebuild does use the snapshot. That can only make an entry begin too early, among offsets that have no records of
+// its producer.
 static int scan_begin(struct scan *sc, int64_t base)
 {
     struct producer_state state;
@@ -140,8 +151,9 @@ int log_aborted_scan_segments(struct log *l, uint32_t first, uint32_t end, struc
     return rc;
 }
 
-// From the segment at `base` on, to the end of the one in which all that began below `upto` is decided. `at_upto`: the
-// producers at the end of that first segment, if it ends at `upto`; else NULL. scan_end follows in any case.
+// Scans from the segment at `base` on, to the end of the segment in which the last transaction that began below `upto` ends. `at_upto` is
+// the producer state at the end of the first segment if that segment ends at `upto`, and otherwise NULL. The caller calls scan_end in any
+// case.
 static int scan_to_verify(struct scan *sc, struct log *l, int64_t base, int64_t upto,
                           const struct producer_state *at_upto)
 {
@@ -150,7 +162,7 @@ static int scan_to_verify(struct scan *sc, struct log *l, int64_t base, int64_t 
     int rc = scan_begin(sc, base);
     while (!rc) {
         rc = has_expired(l, base) ? -ESTALE : scan_segment(sc, log_segment_for(l, base, NULL));
-        if (!rc && has_expired(l, base)) // and perhaps the next one too
+        if (!rc && has_expired(l, base)) // retention may have removed the next segment too
             rc = -ESTALE;
         if (!rc && at_upto) {
             rc = SL_CANARY(TIER_SCAN_FORGETS) ? 0 : txn_walk_learn(&sc->walk, at_upto);
@@ -165,7 +177,8 @@ static int scan_to_verify(struct scan *sc, struct log *l, int64_t base, int64_t 
     return rc;
 }
 
-// Holds life_lock. Makes what the scan has found the entries from `base` on. 1: they were wrong.
+// Replaces the log's entries from `base` on with those that the scan has found, and records the range as verified. The caller holds
+// life_lock. Returns 1 if the entries were wrong, 0 if they were right, or -errno.
 static int apply_scan(const struct scan *sc, int64_t base)
 {
     struct log *l = sc->l;
@@ -200,7 +213,8 @@ int log_aborted_verify_all(struct log *l)
     return verify(l, l->segments[0]->base_offset, l->durable.offset, NULL);
 }
 
-// Once the scan has passed loaded_end it is not repeated, even if a transaction seemed open there.
+// Only entries that were loaded from files, those below loaded_end, need verifying. Once a scan has passed loaded_end it is not repeated,
+// even if a transaction seemed open there.
 static bool is_verified_below(const struct log *l, int64_t end)
 {
     const struct aborted_list *x = &l->aborted;
@@ -240,6 +254,6 @@ int log_aborted_verify(struct log *l, int64_t from, int64_t upto, const struct p
     *out = NULL;
     *n = rc ? 0 : log_aborted_between(l, from, upto, out);
     while (loaded && *n && (*out)[*n - 1].last_offset >= x->verified_end)
-        --*n; // it claims to have begun earlier than it did
+        --*n; // this entry claims that its transaction began earlier than the batches show
     return rc;
 }

@@ -1,3 +1,6 @@
+// Keeps a sorted list of notes, each of which says that a log had all offsets below `end` at a time (arrivals.h). A lookup takes the
+// first note that covers the offset. Old notes are merged, and a note for which there is no memory is left out; both only make records
+// seem younger.
 #include "engine/log/arrivals.h"
 
 #include "engine/base/sort.h"
@@ -5,7 +8,8 @@
 
 #include <stdlib.h>
 
-// The offsets of a note that is dropped get the next note's time. None of them was noted before the previous note's.
+// Drops the notes at or below the offset `start`, and those whose neighbours are close in time compared with their age. The offsets of a
+// dropped note get the next note's time. None of them was noted before the previous note's time, which bounds the error.
 static void thin_out(struct arrivals *a, int64_t start)
 {
     uint32_t kept = 0;

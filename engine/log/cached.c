@@ -1,10 +1,17 @@
-// See cached.h.
+// Adds a log's batches to the shard's *cache ring*, the files in the page cache that let a topic with write caching acknowledge a batch
+// before it is synced. It also computes the *safe end*, the offset up to which a kill loses nothing. The contracts are in cached.h.
+//
+// log_append first calls cached_admits, and after the append cached_append. Small batches are copied into the ring's write buffer. Larger
+// ones are *lent*: the ring takes references to the log's extents (its buffers of records), and writes from there.
+//
+// If a batch cannot enter the ring, or the ring loses a write, uncached_end is raised. The safe end then equals the durable end until
+// that reaches uncached_end, so producers wait for the disk and no acknowledged record is at risk.
 #include "engine/log/cached.h"
 
 #include "engine/base/canary.h"
 #include "engine/log/log_private.h"
 
-// A batch of fewer bytes, or in more extents, is copied to the ring, since lending it would save nothing.
+// A batch below LOAN_MIN bytes, or in more than LOANS_MAX extents, is copied to the ring, since lending it would save nothing.
 enum { LOAN_MIN = 4 << 10, LOANS_MAX = 8 };
 
 int64_t log_safe_end(const struct log *l)
@@ -17,8 +24,9 @@ int64_t log_safe_end(const struct log *l)
     return SL_MAX(l->durable.offset, c->stream.written);
 }
 
-// Background writes may take long, and would hold the ring for all other logs. Only the journal begins a segment: it has the last block
-// of the previous one (S5), and knows of a new log, and of a roll over a gap.
+// Returns whether the log's next batch may enter the ring, now or after a wait for room. A follower's background writes may not: they can
+// take long, and would hold the ring for all other logs. Nor may a segment's first batch: only the journal has the last block of the
+// previous segment (S5), and knows of a new log or of a roll over a gap of offsets.
 static bool may_enter(const struct log *l, uint32_t bytes)
 {
     return l->cfg.write_caching && l->env->ring && l->priority == LOG_AWAITED && log_active(l) &&
@@ -85,6 +93,7 @@ void cached_append(struct log *l, const struct log_mark *at, const struct log_ap
         c->uncached_end = a->last_offset + 1;
         return;
     }
+    // The log's first entry in each journal generation also carries the earlier bytes of its block, for recovery of a torn block (S5).
     uint8_t head[IO_BLOCK];
     uint64_t generation = journal_open_generation(l->env->journal);
     const struct ring_entry e = {

@@ -1,4 +1,8 @@
-// See check.h.
+// Validates the stored batches of a segment as a stream of bytes, which may arrive in pieces of any size (check.h).
+//
+// For each batch, batch_check_feed parses the header and checks its length, offsets and leader epoch. It then sums the CRC over the
+// pieces, and compares it at the batch's end. A header that is split between two pieces is collected first. Messages of the formats 0 and
+// 1 have a CRC-32 instead of a CRC-32C. At the first mismatch the function returns false; it logs and repairs nothing.
 #include "engine/log/check.h"
 
 #include "engine/base/crc32c.h"
@@ -36,6 +40,7 @@ struct batch_check batch_check_at(const struct segment *s, uint32_t pos, int64_t
     return (struct batch_check){.pos = pos, .next = SL_MAX(next, s->base_offset)};
 }
 
+// Parses the header of the batch at c->pos, and checks all that needs no CRC. `end` is the segment's end offset.
 static bool take_header(struct batch_check *c, const struct segment *s, int64_t end, const uint8_t *head,
                         uint32_t n)
 {
@@ -47,7 +52,8 @@ static bool take_header(struct batch_check *c, const struct segment *s, int64_t 
     return batch_epoch_matches(s, b);
 }
 
-// The next `n` bytes of the batch, from its first on.
+// Adds the batch's next `n` bytes to its CRC; the first call includes the header. After the last byte it compares the CRC, and moves on
+// to the next batch. Returns false if the CRC differs.
 static bool take_bytes(struct batch_check *c, const uint8_t *p, uint32_t n)
 {
     struct batch_info *b = &c->batch;
@@ -70,14 +76,15 @@ static bool take_bytes(struct batch_check *c, const uint8_t *p, uint32_t n)
     return true;
 }
 
-// A message of an older format may be shorter than a batch's header.
+// Returns how many bytes of a split header to collect. A message of an older format may be shorter than a batch's header.
 static uint32_t header_bytes(const struct batch_check *c)
 {
     bool is_batch = c->got > BATCH_MAGIC && batch_magic(c->head) >= BATCH_MAGIC_V2;
     return is_batch ? (uint32_t)BATCH_HEADER_SIZE : (uint32_t)LEGACY_HEADER_MAX;
 }
 
-// Clients look at the length and the format of an incomplete last batch too.
+// Checks the bytes that c->head has collected. Length and magic byte are checked even in an incomplete header, because clients look at
+// those fields in the incomplete last batch of a fetch response too.
 static bool take_split_header(struct batch_check *c, const struct segment *s, int64_t end)
 {
     uint32_t n = c->got;

@@ -1,4 +1,9 @@
-// See compacted_txns.h.
+// Ends the transactions that an old producer snapshot lists as open, but whose batches and markers compaction has removed. They would
+// otherwise hold back the last stable offset for ever (compacted_txns.h).
+//
+// For each such transaction the batch headers are read from its first offset on. If no batch of its producer is found, a made-up marker
+// is applied to the state in memory; nothing is written. After a read error, or in a segment that may be damaged, the transaction stays
+// open.
 #include "engine/log/compacted_txns.h"
 
 #include "engine/log/log_private.h"
@@ -6,6 +11,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
+// Returns false only if the segment certainly has no batch of the transaction below the offset `end`.
 static bool segment_may_have(struct segment *s, const struct producer_txn *t, int64_t end)
 {
     struct segment_scan scan = {.seg = s};
@@ -18,7 +24,7 @@ static bool segment_may_have(struct segment *s, const struct producer_txn *t, in
         rc = segment_scan_header(&scan, pos, &b);
         if (rc || b.base_offset >= end)
             break;
-        // No CRC is checked, so the first batch is known by its offset too.
+        // No CRC is checked, so the producer id may be damaged. The first batch is therefore recognized by its offset too.
         found = b.base_offset == t->first_offset ||
                 (b.producer_id == t->producer_id && !batch_info_is_control(&b));
         if (reactor_turn_spent(s->log->env->r))
@@ -39,7 +45,8 @@ static bool may_have_batch(struct log *l, const struct producer_txn *t, int64_t 
     return found;
 }
 
-// Nothing else of the state changes, since the marker is placed before any high watermark.
+// Ends the producer's open transaction with a marker at offset -1. That lies below any high watermark, so nothing else of the state
+// changes.
 static int end_txn(struct producer_state *state, int64_t producer_id)
 {
     const struct producer_entry *e = producer_state_find(state, producer_id);

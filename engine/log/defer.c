@@ -1,21 +1,31 @@
-// This file decides how runs of deferred batches begin and grow, and when they are flushed. See defer.h.
+// Collects the batches of topics with write caching in memory, and decides when they are written. A log's waiting batches are its *run*,
+// and a *flush* hands the run to the journal and the segment. defer.h has the rules.
+//
+// 1. defer_take adds a batch to the run, and reserves ("books") the journal space for its flush. The first batch starts a timer.
+// 2. The run becomes due by that timer, or when it is full. The oldest run goes early if the cache ring (the copy of these batches in the
+//    page cache) needs its space, if memory is short, or if the shard's deferred bytes reach the *target*, which adapts to the disk.
+// 3. on_work flushes runs in waves, until a *window* of bytes is in flight. defer_on_durable makes room for the next wave.
+//
+// If no run can begin or the journal has no space to reserve, the run is flushed and the caller journals the batch at once. If the disk
+// falls behind, defer_holds_back makes appends wait. After the log directory has failed, a flush only forgets the run.
 #include "engine/log/defer.h"
 
 #include "engine/log/log_private.h"
 
 enum {
-    TARGET_MIN_WINDOWS = 2,
-    TARGET_FIRST_WINDOWS = 4,
-    ENTRY_BYTES = JOURNAL_ENTRY + 8, // with the padding of its payload
-    // Besides its entries a direct run puts this into the journal: the block in which it begins, one more if a batch ends there
-    // before the range has begun, and the block in which it ends.
+    TARGET_MIN_WINDOWS = 2,          // the lowest target, in windows
+    TARGET_FIRST_WINDOWS = 4,        // the initial target, in windows
+    ENTRY_BYTES = JOURNAL_ENTRY + 8, // a journal entry, with the padding of its payload
+    // Besides its entries, a run that goes straight to the segment puts up to three blocks into the journal: the block in which it
+    // begins, one more if a batch ends there before the direct write has begun, and the block in which it ends.
     EDGE_BYTES = 3 * IO_BLOCK,
-    TICK_MAX_NS = 1 << 25,
+    TICK_MAX_NS = 1 << 25, // about 34 ms; see due_at
 };
 
 static void on_work(struct ready *w);
 static void on_timer(struct timer *t);
 
+// Returns how many flushed bytes of the shard may be in flight.
 static uint64_t window(const struct defer_env *d)
 {
     return SL_MIN(d->most / 4, (uint64_t)DEFER_WINDOW);
@@ -60,7 +70,8 @@ static void on_timer(struct timer *t)
 }
 
 // ---- appending ----------------------------------------------------------------------------------------------------------
-// The flush must be able to open a range, so all that this needs is checked now, and stays true: the run keeps the file open.
+// Returns whether a run may begin in `s`. Its flush must be able to start a direct write, so the conditions for that are checked now.
+// They stay true because the run keeps the file open; runs may therefore take only half of the open files.
 static bool may_begin(const struct log *l, const struct segment *s)
 {
     const struct log_env *env = l->env;
@@ -68,8 +79,8 @@ static bool may_begin(const struct log *l, const struct segment *s)
     return env->defer.most && !env->stopping && spare_files && direct_is_possible(l, s);
 }
 
-// Each log takes its own share of flush.ms, from seven eighths up, so that runs which began together drift apart. The time is
-// rounded down to a tick, so that several runs are due at once.
+// Returns when a run that begins `now` is due, in monotonic ns. Each log waits for its own fraction of flush.ms, seven eighths or more,
+// so that runs which began together drift apart. The time is rounded down to a tick, so that several runs are due at once.
 static uint64_t due_at(const struct log *l, uint64_t now)
 {
     uint64_t ns = l->cfg.flush_ns, tick = TICK_MAX_NS;
@@ -114,13 +125,15 @@ void defer_forget(struct log *l)
         l->env->defer.writing -= l->defer.writing;
 }
 
-// Journal space for a run at `pos` of a segment, with the entries for a prefix and a confirmation.
+// Returns the journal bytes that a run at `pos` of a segment needs. Two further entries are counted: one for the earlier bytes of the
+// run's first block, and one that later confirms the direct write.
 static uint64_t journal_need(uint32_t pos, uint64_t bytes, uint32_t batches, bool direct)
 {
     uint64_t payload = pos % IO_BLOCK + bytes;
     return (uint64_t)(batches + 2) * ENTRY_BYTES + (direct ? SL_MIN(payload, (uint64_t)EDGE_BYTES) : payload);
 }
 
+// Raises the run's reservation in the journal to `need` bytes. Returns false if the journal lacks the space.
 static bool book(struct log *l, uint64_t need)
 {
     if (!journal_book(l->env->journal, need - l->defer.booked))
@@ -181,6 +194,7 @@ bool defer_holds_back(struct log *l)
 }
 
 // ---- flushing -----------------------------------------------------------------------------------------------------------
+// A small run goes into the journal with its bytes, if there is space for them. Any other run goes straight to the segment.
 static enum direct_want choose_path(struct log *l, uint32_t pos)
 {
     const struct defer *x = &l->defer;
@@ -188,7 +202,8 @@ static enum direct_want choose_path(struct log *l, uint32_t pos)
     return small && book(l, journal_need(pos, x->bytes, x->batches, false)) ? DIRECT_NEVER : DIRECT_ALWAYS;
 }
 
-// The batches' headers are read back from the extents, so a run needs no memory of its own. It becomes durable as a whole.
+// Adds an entry for each batch from `at` on, and returns their commit group. The batches' headers are read back from the log's memory, so
+// a run needs no list of its own. The run becomes durable as a whole.
 static uint64_t journal_run(struct log *l, struct log_mark at, enum direct_want want)
 {
     uint64_t sequence = 0;
@@ -237,6 +252,7 @@ void log_env_flush(struct log_env *env)
 }
 
 // ---- scheduling ---------------------------------------------------------------------------------------------------------
+// Returns whether the cache ring wants the oldest run flushed: the run is in the ring's older half, or in a file that was replaced.
 static bool ring_is_pressed(const struct log_env *env)
 {
     return env->defer.runs_n && !cache_ring_keeps(env->ring, &oldest(&env->defer)->cached.stream);
@@ -251,15 +267,16 @@ void defer_on_cached(struct log_env *env)
 static struct log *next_to_flush(const struct log_env *env)
 {
     const struct defer_env *d = &env->defer;
-    if (ring_is_pressed(env)) // first, since its space returns only from the oldest run on
+    if (ring_is_pressed(env)) // first, since the ring frees space only from the oldest run on
         return oldest(d);
     if (!list_empty(&d->due))
         return list_entry(list_first(&d->due), struct log, defer.due_node);
     return d->bytes >= d->target || env->short_of_memory ? oldest(d) : NULL;
 }
 
-// The target follows what the disk writes within flush.ms. It rises while it makes runs smaller than they may be, and falls when
-// they miss their deadline. So an overloaded disk slows the producers down, and does not keep their records at risk for longer.
+// Called before each scheduled flush. The target follows what the disk writes within flush.ms: it rises while it causes flushes of runs
+// that are not full, and falls when runs miss their deadline. So an overloaded disk slows the producers down, and does not keep their
+// records at risk for longer.
 static void adjust_target(struct log *l)
 {
     struct defer_env *d = &l->env->defer;
@@ -281,6 +298,7 @@ static void flush_wave(struct log_env *env)
     }
 }
 
+// Starts a wave once a quarter of the window is free, and resumes waiting appends if the shard is below its limit.
 static void on_work(struct ready *w)
 {
     struct log_env *env = SL_CONTAINER_OF(w, struct log_env, defer.work);

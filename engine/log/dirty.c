@@ -1,3 +1,7 @@
+// Keeps the counts of *dirty* bytes, which are in memory and in the journal but not yet in a segment file, for each log and for the
+// shard. A log joins the shard's `dirty` queue with its first dirty byte, and leaves it with its last. It also joins the `ripe` queue
+// once waiting would not make its write cheaper. The shard's write-back takes logs from both. There is no I/O here; the contracts are in
+// dirty.h.
 #include "engine/log/dirty.h"
 
 #include "engine/log/log_private.h"
@@ -8,6 +12,7 @@ void dirty_init(struct dirty *d)
     list_init(&d->ripe_node);
 }
 
+// Puts the log at the end of the dirty queue, with the present as its age, and takes it off the ripe queue.
 static void queue_last(struct log *l)
 {
     const struct journal *j = l->env->journal;
@@ -57,6 +62,7 @@ void log_check_ripe(struct log *l)
     const struct segment *s = l->durable.seg;
     if (!l->dirty.bytes || s->writing || list_linked(&l->dirty.ripe_node))
         return;
+    // s->cov lists the ranges that direct writes cover. The gap is the unwritten bytes before the first of them.
     bool gap = s->cov_n && s->flushed < s->cov[0].from && s->cov[0].from <= l->durable.pos;
     if (gap || (!s->cov_n && l->durable.pos >= s->flushed + DIRTY_RIPE_BYTES))
         list_push_back(&l->env->ripe, &l->dirty.ripe_node);

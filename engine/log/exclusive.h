@@ -1,10 +1,19 @@
-// Exclusive use of a log. One operation at a time may truncate, move, delete or close it:
+// Exclusive use of a log. Four operations must not overlap with each other or with other work on the log: a truncation, a move to another
+// log directory, a deletion and a clean close. This is a lock for them, among the fibers of the log's reactor. An operation:
+//
+// 1. *Claims* the log (log_claim). A claim is only a flag: from then on the shard starts no request that would conflict with the
+//    operation. Several operations may have a claim at once.
+// 2. *Acquires* the log (log_acquire), which waits until no other operation has it. A move's claim goes before a truncation's, and both
+//    go before a deletion or a close.
+// 3. Waits, in its own code, until the *gate* is empty. The gate counts the fibers that are still at work on the log (segment/gate.h).
+// 4. Does its work. A truncation or a move then calls log_release. A deletion or a close keeps the log for good.
+//
+// The state, gate.op, names the operation that has the log. SWITCH is the last phase of a move, in which no fiber may enter the gate:
 //
 //   NONE <--> TRUNCATE        NONE <--> MOVE --> SWITCH --> NONE        NONE --> DELETE        NONE --> CLOSE
 //
-// An operation first *claims* the log. From then on the shard starts no request that would conflict with it. It *acquires* the log
-// when it is its turn, and then waits for the fibers inside the gate (segment/gate.h). docs/internals/storage.md has the table of
-// what waits for what. Every change is broadcast on log_env.changed. The log's reactor only.
+// Acquiring fails if its deadline passes, or if the log is deleted or closed first. Every change of state wakes the fibers that wait on
+// log_env.changed. docs/internals/storage.md has the table of what waits for what.
 #ifndef SLUICE_ENGINE_LOG_EXCLUSIVE_H
 #define SLUICE_ENGINE_LOG_EXCLUSIVE_H
 
@@ -12,13 +21,15 @@
 
 struct log;
 
-// Does not suspend. `op` has no claim yet; other operations may have one. The claim lasts until log_release.
+// Sets the claim of `op`, which must not have one yet. The claim lasts until log_release. Does not suspend.
 void log_claim(struct log *l, enum log_op op);
+// Returns whether `op` has the log or is waiting for it.
 bool log_is_claimed(const struct log *l, enum log_op op);
-// Fiber. Claims the log unless `op` has done so, and waits for its turn. 0; -EAGAIN at `deadline` (monotonic ns; UINT64_MAX: none);
-// -ECANCELED if the log is deleted or closed. The claim stays after an error.
+// Fiber. Claims the log unless `op` has done so, and waits for its turn. Returns 0 when `op` has the log; -EAGAIN at `deadline`
+// (monotonic ns; UINT64_MAX: none); -ECANCELED if the log is deleted or closed. The claim stays after an error, so a truncation or a move
+// must still call log_release.
 int log_acquire(struct log *l, enum log_op op, uint64_t deadline);
-// Does not suspend. Ends the claim of a truncation or a move, and gives up the log if that has acquired it.
+// Ends the claim of a truncation or a move, and frees the log if that operation has acquired it. Does not suspend.
 void log_release(struct log *l, enum log_op op);
 
 #endif

@@ -1,4 +1,9 @@
-// How old a log's records are for retention and compaction, also while the wall clock is not trusted (docs/OPERATIONS.md).
+// Computes the age of a log's records for retention and compaction, and warns of timestamps in the future (docs/OPERATIONS.md).
+//
+// Normally the age is the wall clock minus the record's timestamp. After a clock jump the wall clock is not trusted, and the *expiry
+// clock* (engine/io/expiry_clock.h) stays behind it, so that a wrong date deletes nothing. Records that are written meanwhile could then
+// seem new for too long. So the log also notes when its offsets arrived, by the monotonic clock (arrivals.h), and counts that time as
+// their age as far as the wall clock agrees. The contracts are in log_private.h.
 #include "engine/log/log_private.h"
 
 #include "engine/base/hash.h"
@@ -7,7 +12,8 @@
 
 #include <string.h>
 
-// While expiry follows the wall clock, timestamps alone decide. They still do for those records after a later leap.
+// While the expiry clock equals the wall clock, timestamps alone decide, so no notes are kept. Timestamps still decide for those records
+// after a later clock jump.
 void log_note_arrivals(struct log *l)
 {
     if (expiry_now_ms(l->env->r) == reactor_wall_ms(l->env->r))
@@ -22,12 +28,13 @@ int64_t log_age_ms(const struct log *l, int64_t timestamp, int64_t end)
     SL_ASSERT(timestamp >= 0);
     if (timestamp >= reactor_wall_ms(r))
         return 0;
+    // for how many ms this process has had the records
     int64_t known = (int64_t)(reactor_now(r) / MS) - arrivals_time(&l->arrivals, end);
     return SL_MAX(expiry_now_ms(r) - timestamp, SL_MIN(reactor_wall_ms(r) - timestamp, known));
 }
 
-// Producers' clocks may be ahead, by default by up to an hour. That matters only beside a shorter retention.
-// Each check warns of a few partitions only, and these then leave the lines to the others.
+// Producers' clocks may be ahead, by default by up to an hour. That is worth a warning only if retention.ms is shorter than the lead.
+// Partitions share LINES rate limits by a hash. A partition that has warned is quiet for an hour, so that the others get their turn.
 void log_warn_of_future(struct log *l, int64_t base, int64_t timestamp)
 {
     enum { MINUTE_MS = 60 * 1000, HOUR_MS = 60 * MINUTE_MS, LINES = 16, LINE_MS = 60 * 1000 };

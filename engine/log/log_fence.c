@@ -1,5 +1,14 @@
-// A fence is a journal entry after which earlier entries of the log write no bytes below a floor. Whatever
-// takes records away makes one durable first, and only then touches files (S3).
+// Advances a log's start offset, and voids a deleted log, by way of the journal. The contracts are in log.h and log_private.h.
+//
+// After a crash, replay would write the journal's old entries back into segments that were removed or replaced. A *fence* prevents that.
+// It is a journal entry after which the log's earlier entries write no bytes below an offset, the *floor*; a floor of INT64_MAX voids the
+// whole log. Whatever removes records makes a fence durable first, and only then touches files (S3). For the log start:
+// 1. log_fence_start adds the fence, and returns the sequence number of its commit group (the journal write that carries it).
+// 2. log_start_fenced waits until that group is durable, and then moves the start in memory. Retention removes the segments later.
+//
+// On a full disk the journal may have no room, and the wait ends with -ETIMEDOUT. The fence stays queued, and log_settle_start applies it
+// once it is durable. A deletion goes on after 5 s even so. A wait also ends if the directory fails, and step 2 if the log closes or the
+// shard stops.
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
@@ -20,6 +29,8 @@ struct jentry log_entry(const struct log *l, enum jentry_type type)
                            .leader_epoch = l->leader_epoch};
 }
 
+// Batches that write caching keeps in memory are journalled first, since replay must not meet a hole (S12). The fence also carries the
+// sizes of the closed segments (summary.h).
 uint64_t log_add_fence(struct log *l, int64_t floor, int64_t settled)
 {
     log_flush(l);
@@ -27,7 +38,7 @@ uint64_t log_add_fence(struct log *l, int64_t floor, int64_t settled)
     struct jentry e = log_entry(l, JE_FENCE);
     e.segment_base = settled;
     e.base_offset = floor;
-    e.last_offset = INT64_MAX; // nothing is cut off at the end
+    e.last_offset = INT64_MAX; // nothing is removed from the log's end
     const struct log_summary summary = log_summarize(l, floor, log_active(l));
     jentry_set_summary(&e, &summary);
     if (floor == INT64_MAX) // the log is deleted, or has moved
@@ -83,7 +94,8 @@ int log_env_await_room(struct log_env *env, uint32_t bytes, uint64_t ns)
     return env->failed;
 }
 
-// -ETIMEDOUT while the wait goes on.
+// Returns the result of a wait for the commit group `sequence`, or -ETIMEDOUT while the wait has to go on. With `gives_up` the wait also
+// ends when the log closes or the shard stops.
 static int journal_outcome(const struct log *l, uint64_t sequence, bool gives_up)
 {
     if (l->env->failed || journal_durable_sequence(l->env->journal) >= sequence)
@@ -117,15 +129,15 @@ int log_start_fenced(struct log *l, int64_t offset, uint64_t sequence, uint64_t 
     return rc;
 }
 
-// A checkpoint leaves out a log that is being closed, and makes this durable first.
+// This does not wait for the fence. A checkpoint leaves out a log that is being closed, and makes the fence durable first.
 void log_void(struct log *l)
 {
     (void)log_add_fence(l, INT64_MAX, 0);
 }
 
-// From here on a crash finds the fence, and the log is void whatever its files hold. On a full disk the journal may have no
-// place for it, and deletion is what makes space: the topic's deletion record is durable already, and makes the entries of an
-// unknown topic void as well.
+// Once the fence is durable, recovery takes the log for void, whatever its files hold. On a full disk the journal may have no room for
+// the fence, and the deletion is what makes space, so the wait is limited. That is safe: the topic's deletion record is durable already,
+// and the entries of an unknown topic are void as well.
 int log_fence_all(struct log *l)
 {
     uint64_t until = reactor_now(l->env->r) + LOG_FENCE_WAIT_NS;
@@ -136,6 +148,7 @@ int log_fence_all(struct log *l)
     return l->env->failed;
 }
 
+// A log_mark is one of the log's ends, with its segment and position. A mark at the end of `gone` moves to the beginning of `next`.
 static void mark_move(struct log_mark *m, const struct segment *gone, struct segment *next)
 {
     if (m->seg == gone) {

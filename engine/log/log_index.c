@@ -1,10 +1,15 @@
-// This file writes index entries between checkpoints, so that the index cache can evict them: those of appends while the cache
-// is crowded, and those of finished segments whose indexes were rebuilt.
+// Writes offset and time index entries to their files between checkpoints, because the index cache can evict only entries that are on
+// disk. These are the entries of new appends while the cache is crowded, and the rebuilt indexes of finished (sealed and synced)
+// segments.
+//
+// An append or the cache queues the log on log_env.index_writes. When its turn comes, a fiber takes io_lock and writes each segment's
+// index that needs it. Nothing is written during a shutdown, or while a truncation, a move or a deletion has the log. An I/O error takes
+// the log directory offline. After another error, such as a full disk, the entries stay in memory, and appends ask again a second later.
 #include "engine/log/log_private.h"
 
 #include <errno.h>
 
-// A full disk stays full for a while, and each append would ask again.
+// The pause after a failed write. A full disk stays full for a while, and each append would otherwise ask again.
 static const uint64_t RETRY_NS = UINT64_C(1000) * 1000 * 1000;
 
 static bool may_write(const struct log *l)
@@ -12,8 +17,8 @@ static bool may_write(const struct log *l)
     return l->env->journal && !l->env->failed && !l->env->stopping && !gate_is_taken(&l->gate);
 }
 
-// As at a checkpoint, a segment is synced before it first has index files. A start without the journal would otherwise take one
-// whose bytes were all lost for a compacted one.
+// As at a checkpoint, a segment is synced before it first has index files. Otherwise a power failure could leave indexes beside an empty
+// segment, and a startup without the journal would take that segment for a compacted one.
 static int write_unfinished(struct log *l, struct segment *s)
 {
     int rc = s->synced ? 0 : log_write_locked(l, true, false);
@@ -28,6 +33,7 @@ static int write_segment(struct log *l, struct segment *s)
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
+// Runs in a fiber when the log's turn has come. `go` is false if the queued work was cancelled.
 static void write_indexes(struct later_work *w, bool go)
 {
     struct log *l = log_of(w->log);

@@ -1,4 +1,9 @@
-// See log_limits.h.
+// Enforces the broker-wide limits on closed segments and aborted transactions, which logs keep in memory (log_limits.h).
+//
+// Each log adds its counts to atomic totals, and remembers in log.counted what it has added. While a total is below its limit, nothing is
+// held back. Beyond it, a log that has reached its equal share (the limit divided by the number of logs) is held back, with a warning:
+// - Too many segments: the active segment is *stretched*. It rolls only at 1 GiB (or segment.bytes, if larger) or with a full index.
+// - Too many aborted transactions: a leader refuses new transactions. A follower delays them, but only from twice the limit on.
 #include "engine/log/log_limits.h"
 
 #include "engine/base/limit_gauges.h"
@@ -8,6 +13,7 @@
 
 enum { STRETCHED_BYTES = 1 << 30, WARN_MS = 60000 };
 
+// Changes a log's contribution to a total from *part to `now`.
 static void set_part(struct log_limit *limit, uint32_t *part, uint32_t now)
 {
     if (now != *part)
@@ -43,7 +49,7 @@ void log_limits_forget(struct log *l)
     l->counted.in = NULL;
 }
 
-// The part from which a log is held back, once `times` `max` are used. UINT64_MAX before that.
+// Returns the count from which one log is held back, or UINT64_MAX while `used` is below `times` * `max`.
 static uint64_t equal_share(const struct log_limits *all, uint64_t used, uint64_t max, uint32_t times)
 {
     uint64_t logs = all->logs;
@@ -76,6 +82,7 @@ uint32_t log_limits_segment_bytes(const struct segment *s)
     return SL_MAX(s->log->cfg.segment_bytes, s->stretched ? (uint32_t)STRETCHED_BYTES : 0);
 }
 
+// Returns whether a transactional batch of this producer would open a new transaction in a log that is held back.
 static bool opens_one_too_many(struct log *l, int64_t producer_id, bool leads)
 {
     const struct log_limits *all = l->counted.in;

@@ -1,5 +1,9 @@
-// The log of a cluster node also has epochs in which it does not lead, and a high watermark that is kept
-// across restarts.
+// The parts of a log that only a replica in a cluster needs. None of these functions suspends; their contracts are in log.h.
+// - Roles: a leader records its new epoch at the log end, and a follower keeps only the epochs of which it has batches.
+// - The log start: a follower follows its leader's, up to its own high watermark. The new start first goes into the journal as a *fence*,
+//   and takes effect in a later call, when that entry is durable (log_fence.c).
+// - The high watermark: it is written to the journal when it has moved, and restored at startup. If the journal has no room, the caller
+//   tries again later.
 #include "engine/log/log_private.h"
 
 #include "engine/log/log_limits.h"
@@ -29,6 +33,7 @@ void log_follow_start(struct log *l, int64_t offset)
     uint64_t sequence;
     log_settle_start(l);
     offset = SL_MIN(offset, l->visible.offset);
+    // Only one fence is under way at a time: l->floor is above the log start until the last fence has taken effect.
     if (offset > l->log_start && l->floor <= l->log_start)
         (void)log_fence_start(l, offset, &sequence);
 }

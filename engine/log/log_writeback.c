@@ -1,6 +1,17 @@
-// This file does write-back, sealing and checkpoints (io_lock), which may take long. Appends and what they
-// wait for (log_room.c) go on beside them: a write-back stays below what is allocated, and only sealed
-// segments are cut.
+// Brings a log's records from memory into its segment files, so that the journal files which hold them can be reused. The functions run
+// in fibers under the log's io_lock, and may take long. Their contracts are in log.h and log_private.h. There are three jobs:
+// - *Write-back* writes the bytes that are durable in the journal. It skips *ranges*, the blocks that were written straight to the
+//   segment (direct.h).
+// - *Sealing* follows a roll, in the background. The full segment is *finished*: written, truncated to its length, and synced with its
+//   indexes (S9). Then the producer snapshot is written.
+// - A *checkpoint* finishes all full segments, syncs the active one, and encodes the log's *part* of the shard's checkpoint file: its
+//   offsets, producers and leader epochs.
+//
+// Appends and rolls (log_room.c) go on meanwhile: write-back stays below what is allocated, and only sealed segments are truncated.
+//
+// An I/O error takes the log directory offline, and is never retried (S8). After a *shortage* (of space, memory or file descriptors) the
+// records stay in memory and in the journal, and a later write-back or checkpoint tries again. The first functions here implement that
+// distinction for the whole log.
 #include "engine/log/log_private.h"
 
 #include "engine/base/canary.h"
@@ -15,15 +26,19 @@
 #include <stdlib.h>
 #include <string.h>
 
+// for room in the journal; see log_hold_tail
 static const uint64_t TAIL_WAIT_NS = UINT64_C(5000) * 1000 * 1000;
 
+// log_must_retry pauses for RETRY_NS, and at most RETRIES_AT_END times while the log closes or the broker stops. An unreadable last block
+// is tried TAIL_READS times.
 enum { RETRY_NS = 100 * 1000 * 1000, RETRIES_AT_END = 50, TAIL_READS = 3 };
 
+// The queued work of sealing one segment.
 struct seal_run {
     struct later_work work;
-    uint8_t *snapshot;
+    uint8_t *snapshot; // the encoded producer state at the roll, owned; may be NULL
     size_t snapshot_len;
-    int64_t next_base;
+    int64_t next_base; // the base offset of the segment that follows
 };
 
 // Nothing is appended to a log that is being deleted, so its files may stay as a crash would leave them. The deletion frees space.
@@ -64,7 +79,7 @@ void log_pass_direct(struct log *l, struct segment *s)
         return;
     log_mark_written(l, n);
     segment_mark_clean(s, s->flushed - n);
-    // The next range takes the last block along, unless write-back gets to it first.
+    // Only a partial block is left. The next direct write takes that block along, so the log goes to the end of the write-back queue.
     if (durable - s->flushed < IO_BLOCK && s == l->segments[l->finished_n])
         log_dirty_later(l);
 }
@@ -77,8 +92,9 @@ int log_wait_durable(struct log *l, int64_t offset)
     return l->env->failed;
 }
 
-// A block that holds acknowledged bytes may be overwritten only with bytes that the journal holds durably (S5): those below
-// the durable end, whose block is in journal files from its first byte on until the next sync.
+// Writes the durable bytes of `s` that its file lacks; the last, partial block only `with_tail`. A power failure can tear a block that is
+// rewritten, so the journal must hold a durable copy (S5). It does for the bytes below the durable end: their block is in the journal
+// from its first byte on, until the next sync.
 static int flush_segment(struct log *l, struct segment *s, bool with_tail)
 {
     uint32_t upto = log_durable_position(l, s);
@@ -88,7 +104,7 @@ static int flush_segment(struct log *l, struct segment *s, bool with_tail)
     while (!rc) {
         log_pass_direct(l, s);
         uint32_t from = s->flushed, to = s->cov_n ? SL_MIN(upto, s->cov[0].from) : upto;
-        if (from >= to) // nothing left, or the rest is under way
+        if (from >= to) // nothing is left, or a direct write of the rest is under way
             break;
         rc = segment_write(s, to);
         if (rc)
@@ -99,9 +115,9 @@ static int flush_segment(struct log *l, struct segment *s, bool with_tail)
     return rc;
 }
 
-// Cutting a file inside a block makes the file system write that block again. `wait`: for journal room, but not for ever
-// (-EAGAIN: the disk may be slow as well as full); else the tail is held only if there is room now (a clean stop, which no
-// checkpoint helps any more).
+// Copies the segment's last, partial block into the journal, because truncating a file inside a block makes the file system write that
+// block again. With `wait` it waits for room in the journal, and returns -EAGAIN after TAIL_WAIT_NS, since the disk may be slow as well
+// as full. Without `wait` it skips the copy if there is no room: in a clean shutdown no checkpoint would make any.
 int log_hold_tail(struct log *l, struct segment *s, bool wait)
 {
     uint8_t head[IO_BLOCK];
@@ -130,7 +146,7 @@ int log_wait_tail(struct log *l, const struct segment *s)
     return l->env->journal ? log_wait_journal(l, s->tail_sequence) : l->env->failed;
 }
 
-// A segment below the log start is about to go, and that may be the only way to get space.
+// A full disk is no error for a segment below the log start: the segment is about to be deleted, which may be the only way to get space.
 static int put_last_indexes(struct log *l, struct segment *s)
 {
     int rc = segment_put_indexes(s, true);
@@ -138,7 +154,7 @@ static int put_last_indexes(struct log *l, struct segment *s)
     return deleted && (rc == -ENOSPC || rc == -EDQUOT) ? 0 : rc;
 }
 
-// Write the tail, sync, cut to length, sync the file and its indexes (S9).
+// Finishes the oldest sealed segment: writes the rest, truncates the file to its length, and syncs the file and its indexes (S9).
 static int finish_segment(struct log *l, struct segment *s)
 {
     int rc = log_wait_durable(l, l->segments[l->finished_n + 1]->base_offset);
@@ -163,8 +179,8 @@ static int finish_segment(struct log *l, struct segment *s)
     return rc;
 }
 
-// Then write-back leaves the last, partial block to the next deferred run. A range cannot begin in a block that was written (S5),
-// so that block would cost two requests of its own.
+// Returns whether write caching will soon flush more batches of this log (defer.h). Write-back then leaves the last, partial block to
+// that flush. A direct write cannot begin in a block that was written (S5), so the block would cost two requests of its own.
 static bool expects_run(const struct log *l)
 {
     if (!l->cfg.flush_ns || l->env->short_of_memory)
@@ -185,12 +201,13 @@ int log_write_locked(struct log *l, bool sync, bool finish)
     }
     if (!rc && sync)
         rc = log_aborted_write(l);
-    if (rc == -EIO) // before the lock goes: its next holder's sync would succeed (S8)
+    if (rc == -EIO) // while the lock is held: a later sync would wrongly succeed (S8)
         log_broken(l, rc);
     return rc;
 }
 
-// Without ranges under way, the log's durable end is where the journal's is.
+// Writes back, and records up to which commit group (journal write) the files are complete. That is known exactly only while no direct
+// write is under way: then the log's durable end is where the journal's is.
 static int write_durable(struct log *l, bool sync)
 {
     const struct log_mark upto = l->durable;
@@ -202,7 +219,8 @@ static int write_durable(struct log *l, bool sync)
     return rc;
 }
 
-// Names that come a few at a time are not asked for out of turn: what waits for one is written in the next run.
+// New segments get their file names in the background, a few at a time (ahead.h). A write-back without `sync` does not jump that queue:
+// it skips a log that waits for a name, and a later write-back has those bytes.
 int log_write_back(struct log *l, bool sync)
 {
     if (!gate_enter(&l->gate))
@@ -238,7 +256,8 @@ int log_encode_snapshot(const struct log *l, uint8_t **image, size_t *n)
     return 0;
 }
 
-// Only expiry and eviction can change the state meanwhile. They move entries, so the encoding begins again.
+// Only the expiry and eviction of producers can change the state between two slices. Both move entries, so the encoding then begins
+// again.
 uint8_t *log_snapshot_for_roll(const struct log *l, size_t *n)
 {
     const struct producer_state *state = &l->producers;
@@ -275,8 +294,8 @@ int log_keep_producers(struct log *l)
     return rc;
 }
 
-// The snapshot is of the state at the roll, and due when what it tells of is durable (S6). It goes with the next segment,
-// so nothing would remove it if that is gone already.
+// Finishes the sealed segments, and writes the producer snapshot of the roll once the records before it are durable (S6). The snapshot is
+// deleted with the next segment, so it is not written if that segment is gone already: nothing would remove it.
 static int seal(struct log *l, struct seal_run *run)
 {
     int rc = log_write_locked(l, false, true);
@@ -288,7 +307,7 @@ static int seal(struct log *l, struct seal_run *run)
     return rc;
 }
 
-// Whatever closes the log finishes its segments itself.
+// Does nothing for a log that is closing, because the close finishes the segments itself.
 static void seal_now(struct log *l, struct seal_run *run)
 {
     fiber_lock(&l->io_lock);
@@ -300,7 +319,7 @@ static void seal_now(struct log *l, struct seal_run *run)
         return;
     sl_log(SL_ERROR, "log", "%s-%d: sealing the segment before %lld failed: %s", l->topic, l->partition,
            (long long)run->next_base, strerror(-rc));
-    log_broken(l, rc); // a shortage: it is tried again by the next checkpoint
+    log_broken(l, rc); // after a shortage, the next checkpoint tries again
 }
 
 static void seal_run(struct later_work *w, bool go)
@@ -392,8 +411,8 @@ int log_describe_checkpoint(struct log *l, struct producer_file *file, struct sb
     return encode_checkpoint(l, file, out);
 }
 
-// What the entries of full journal files tell of was durable in the journal when the checkpoint began. Ranges that hold the
-// durable end back, or that have the last block of what is durable, end first.
+// Writes and syncs at least all that is durable now. That includes the entries of the full journal files, which were durable when the
+// checkpoint began. Direct writes that hold the durable end back, or that include the last durable block, are waited for first.
 static int write_for_checkpoint(struct log *l)
 {
     int rc = direct_wait(l);
@@ -403,7 +422,8 @@ static int write_for_checkpoint(struct log *l)
     if (!rc)
         rc = log_write_locked(l, true, true);
     while (!rc && s && !s->finished && s->flushed < upto) {
-        if (l->durable.offset == durable) // the groups of ranges that are whole have yet to move it
+        // The direct writes are complete, but their commit groups have yet to move the durable end.
+        if (l->durable.offset == durable)
             log_env_wait(l->env, UINT64_MAX);
         rc = direct_wait(l);
         durable = l->durable.offset;
@@ -413,8 +433,8 @@ static int write_for_checkpoint(struct log *l)
     return rc;
 }
 
-// Whether the groups up to `through` have nothing of the log that its files lack, so that a sync will do. The part says that all
-// segments before the active one are finished, and a start lays no bytes there.
+// Returns whether the log's files have all its bytes from the commit groups up to `through`, so that a sync is enough. No segment may be
+// unfinished: the checkpoint states that all before the active one are finished, and recovery writes no bytes into those.
 static bool is_written_through(const struct log *l, uint64_t through)
 {
     const struct segment *s = log_active(l);
@@ -433,12 +453,13 @@ static int sync_for_checkpoint(struct log *l)
     int rc = segment_sync(log_active(l));
     if (!rc)
         rc = log_aborted_write(l);
-    if (rc == -EIO) // before the lock goes: its next holder's sync would succeed (S8)
+    if (rc == -EIO) // while the lock is held: a later sync would wrongly succeed (S8)
         log_broken(l, rc);
     return rc;
 }
 
-// A failed write of the indexes' new entries costs time after a crash, nothing else, unless the disk is broken.
+// Makes the log's files durable, and appends the log's part to `out`. A failed write of new index entries is ignored unless it is an I/O
+// error: it only costs time after a crash.
 static int checkpoint_locked(struct log *l, uint64_t through, struct producer_file *file, struct sbuf *out,
                              bool write)
 {
@@ -449,7 +470,7 @@ static int checkpoint_locked(struct log *l, uint64_t through, struct producer_fi
         struct segment *s = log_active(l);
         if (!rc && s && (rc = segment_write_indexes(s, l->durable.offset)) != -EIO)
             rc = 0;
-        // A roll that came meanwhile left one more segment to finish: the part says that all below the active one are.
+        // A roll meanwhile leaves one more segment to finish, so the loop repeats until only the active one is unfinished.
         if (written && SL_CANARY(PART_BEFORE_FINISH))
             break;
         if (l->finished_n + 1 >= l->segments_n) {
@@ -459,7 +480,8 @@ static int checkpoint_locked(struct log *l, uint64_t through, struct producer_fi
     }
     SL_POINT_IF(l->durable.offset < l->appended.offset, "checkpoint-meets-appended");
     if (!rc && !SL_CANARY(DEFER_OVER_CHECKPOINT))
-        log_flush(l); // the checkpoint counts when the journal and the ranges have all that it describes
+        // The checkpoint describes the appended end, so batches that write caching keeps in memory must reach the journal.
+        log_flush(l);
     return rc ? rc : encode_checkpoint(l, file, out);
 }
 

@@ -1,6 +1,15 @@
-// This file copies a log that moves. Each round compares the log with what was copied, file by file, so that
-// retention, compaction and truncation need not know of the move: the bytes of one file id never change
-// (S13), and a segment with another one is copied anew.
+// Copies a log into a -future directory in another log directory, while the log serves clients. This is the first half of a move
+// (move.h).
+//
+// Each *round* (log_move_copy) compares the log with a table of what was copied, file by file:
+// 1. A segment's new durable bytes are appended to its copy, at the throttled rate, and synced. The bytes of one file id never change
+//    (S13), and a segment with a new id is copied anew. So retention, compaction and truncation need not know of the move.
+// 2. Indexes, snapshots and other small files are copied whole if they have changed. Those that are still being written wait for the last
+//    round, which runs during the *switch*, while the log is frozen and appends wait.
+// 3. Files that the log no longer has are removed from the copy.
+//
+// A failed write to the target, a target without space, or an unreadable segment makes the move *hopeless*, and the caller gives it up.
+// An unreadable small file is rebuilt first. A batch with a bad CRC is copied as it is, and its segment is reported for repair.
 #include "engine/log/move_private.h"
 
 #include "engine/log/check.h"
@@ -20,24 +29,26 @@
 
 enum {
     NAME_BYTES = 40,
-    CHUNK = 1 << 20,
-    SMALL_MAX = 1 << 30,
+    CHUNK = 1 << 20,          // bytes of a segment that are copied at once, at most
+    SMALL_MAX = 1 << 30,      // bytes of a file that is copied whole, at most
     SETTLED_MS = 50,          // a file that is younger may be written again within the same time stamp
     SETTLED_COARSE_MS = 2000, // where time stamps are whole seconds
 };
-static const uint64_t SPACE_LEFT = UINT64_C(64) << 20; // for the partitions that are in the target already
+// Bytes that must stay free for the partitions that are in the target already; a twentieth of the disk if that is less.
+static const uint64_t SPACE_LEFT = UINT64_C(64) << 20;
 static const char FUTURE_END[] = "-future";
 
+// One file of the copy.
 struct copied_file {
-    struct batch_check check; // of a segment's bytes so far
+    struct batch_check check; // validates a segment's bytes as they are copied
     bool damaged;             // that check has failed
     UT_hash_handle hh;
     char name[NAME_BYTES];
-    uint32_t round; // the last one in which the log had it
-    bool exists;    // as the fields below say
-    uint64_t id;    // a segment's file id, or the inode
-    uint64_t bytes;
-    int64_t modified_ms;
+    uint32_t round;      // the last round in which the log had this file
+    bool exists;         // the copy has the file as the fields below describe it; else it is copied anew
+    uint64_t id;         // the original's file id if it is a segment, or else its inode
+    uint64_t bytes;      // how many are copied
+    int64_t modified_ms; // the original's modification time; not for segments
 };
 
 // ---- names --------------------------------------------------------------------------------------------------------------------
@@ -64,7 +75,7 @@ bool log_future_parse(const char *name, struct sl_uuid *topic_id, int32_t *parti
     return sl_uuid_from_text(dot + 1, SL_UUID_TEXT_LEN, topic_id) == 0;
 }
 
-// Under a name of its own: an earlier copy of the partition may still be in the trash.
+// The new name has a random id, because an earlier copy of the partition may still be waiting for its removal.
 int log_discard_copy(struct log_env *env, const char *path)
 {
     char gone[SL_PATH_BYTES], unique[SL_UUID_TEXT_LEN + 1];
@@ -86,7 +97,7 @@ int log_discard_copy(struct log_env *env, const char *path)
     return rc;
 }
 
-// ---- a move's life ------------------------------------------------------------------------------------------------------------
+// ---- begin and end ------------------------------------------------------------------------------------------------------------
 int move_wrote(struct log_env *env, int rc)
 {
     if (rc == -EIO && !env->failed)
@@ -180,19 +191,20 @@ uint64_t log_move_copied(const struct log_move *m)
     return bytes;
 }
 
+// Waits until the throttle allows `bytes`. Returns -ECANCELED if the owner ends the round.
 static int pay(const struct log_move *m, uint32_t bytes)
 {
     return m->pace.pay(m->pace.arg, bytes) ? 0 : -ECANCELED;
 }
 
-// Appends wait for a frozen log.
+// Waits for a turn at the disk of `env`. During the switch it does not wait, because appends are waiting for the log.
 static struct io_transfer take_turn(const struct log_move *m, struct log_env *env, uint32_t bytes)
 {
     return (move_is_switching(m) ? iosched_begin : iosched_wait)(&env->sched, IO_MOVE, bytes);
 }
 
 // ---- segments -----------------------------------------------------------------------------------------------------------------
-// The copy goes on: a repair replaces the segment in whichever directory it is by then.
+// Validates the next copied bytes. Damage does not stop the copy: a repair replaces the segment in whichever directory it is by then.
 static void check_chunk(struct copied_file *f, struct segment *s, const uint8_t *p, uint32_t n)
 {
     if (!f->bytes) {
@@ -205,12 +217,12 @@ static void check_chunk(struct copied_file *f, struct segment *s, const uint8_t 
     }
 }
 
-// -ESTALE: the log does not have that file any more.
+// Reads `n` bytes of the segment `base` into m->buf. Returns -ESTALE if the log no longer has the file that `f` is a copy of.
 static int read_chunk(struct log_move *m, int64_t base, struct copied_file *f, uint32_t pos, uint32_t n)
 {
     struct log *l = m->l;
     struct io_transfer t = take_turn(m, m->from, n);
-    // A truncation waits until nobody is at work on the log.
+    // A truncation waits until no fiber is at work on the log, so no read may begin meanwhile.
     FIBER_AWAIT(&l->env->changed, UINT64_MAX, l->gate.op != LOG_OP_TRUNCATE);
     struct segment *s = log_segment_for(l, base, NULL);
     int rc = s && s->file_id == f->id ? 0 : -ESTALE;
@@ -240,6 +252,7 @@ static int write_chunk(struct log_move *m, io_file out, uint32_t pos, uint32_t n
     return move_wrote_target(m, rc);
 }
 
+// Copies the segment from f->bytes to the position `upto`. Writes are whole blocks, so a partial last block is copied again.
 static int copy_range(struct log_move *m, struct copied_file *f, io_file out, int64_t base, uint32_t upto)
 {
     int rc = 0;
@@ -272,7 +285,8 @@ static int allocate(struct log_move *m, io_file out, uint32_t from, uint32_t upt
     return fio_fallocate(out, from, end - from);
 }
 
-// Afterwards the file is durable and as long as what it holds: that is a finished segment's length (S9).
+// Brings the copy of one segment up to its durable bytes. Afterwards the file is synced and exactly as long as its records, as a full
+// segment must be (S9). A segment that leaves the log meanwhile is no error.
 static int copy_segment(struct log_move *m, const struct segment *s)
 {
     char name[NAME_BYTES], path[SL_PATH_BYTES];
@@ -299,7 +313,7 @@ static int copy_segment(struct log_move *m, const struct segment *s)
         rc = move_wrote_target(m, fio_fsync(out, false));
     bulk_note_synced(target);
     int closed = move_wrote_target(m, fio_close(out));
-    f->exists = (!rc || rc == -ECANCELED) && !closed; // the next round goes on there, and syncs
+    f->exists = (!rc || rc == -ECANCELED) && !closed; // the next round continues there, and syncs
     if (!f->exists)
         f->bytes = 0;
     return rc && rc != -ESTALE ? rc : closed;
@@ -356,7 +370,7 @@ static int copy_whole(struct log_move *m, const char *from, const char *name, ui
     return rc;
 }
 
-// Files that are still being written wait for the last round.
+// Copies a file that is no segment, unless the copy is up to date. Files that are still being written wait for the last round.
 static int copy_small(struct log_move *m, const char *name)
 {
     const struct log *l = m->l;
@@ -384,7 +398,8 @@ static int copy_small(struct log_move *m, const char *name)
     return 0;
 }
 
-// An unreadable file is written again, but not during the switch: appends would wait while a whole segment is read.
+// An unreadable file is rebuilt and then copied. During the switch this returns -EAGAIN instead: a rebuild may read a whole segment, and
+// appends would wait for that.
 static int copy_or_replace(struct log_move *m, const char *name)
 {
     int rc = copy_small(m, name);
@@ -430,7 +445,7 @@ static int remove_if_stale(struct log_move *m, const char *name)
     return move_is_switching(m) ? fio_unlink(path, false) : trash_remove_file(m->to, m->future, path);
 }
 
-// What the log has lost since, and what an earlier run or attempt has left.
+// Removes from the copy all files that this round has not seen in the log, including those that an earlier process or attempt has left.
 static int remove_stale(struct log_move *m)
 {
     struct sbuf names;
@@ -444,7 +459,7 @@ static int remove_stale(struct log_move *m)
 int log_move_copy(struct log_move *m)
 {
     int rc = move_wrote_target(m, 0);
-    if (!rc && !m->round++) // first, for the space
+    if (!rc && !m->round++) // before the first round, to free space
         rc = remove_stale(m);
     m->buf = rc ? NULL : aligned_alloc(IO_BLOCK, CHUNK);
     if (!m->buf)

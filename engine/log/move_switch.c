@@ -1,5 +1,15 @@
-// At the end of a move the log changes its directory and its journal, and stays the same object in memory.
-// See move.h.
+// The *switch* ends the move of a log to another log directory (move.h). The log changes its directory and its journal, and stays the
+// same object in memory. Appends wait meanwhile. The caller runs these steps:
+// 1. log_move_freeze waits until all appends are durable and no fiber works on the log.
+// 2. log_move_complete syncs the log, and copies what the -future directory still lacks.
+// 3. log_move_offer writes the log's state to the target's journal, and gives the copy the partition's name. Both copies first get a
+//    *mark*, an empty file: after a crash, a marked copy never wins against the one that the metadata names (S15).
+// 4. The caller has the metadata assign the partition to the target. This is the step that decides.
+// 5. log_move_commit hands the log to the target's shard, and adds a *fence* to the old journal, an entry that voids the log there.
+// 6. log_move_leave discards the old copy, and removes the new copy's mark.
+//
+// If a step before 5 fails or takes too long, log_move_revoke undoes step 3, and the log stays where it was. A wait for a journal takes
+// at most JOURNAL_WAIT_NS. An I/O error of a write takes that directory offline.
 #include "engine/log/move_private.h"
 
 #include "engine/base/must.h"
@@ -28,13 +38,13 @@ int log_remove_mark(const struct log *l)
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
-// All other names in the directory become durable with it.
+// Creates the mark and syncs the directory, which makes all other names there durable too.
 static int mark(const char *dir)
 {
     return SL_CANARY(MOVE_UNMARKED) ? fio_sync_dir(dir) : dir_mark_create(dir, MOVE_MARK);
 }
 
-// It need not be durable: the metadata names this copy.
+// The removal need not be durable, because the metadata names this copy.
 static void unmark(const struct log *l)
 {
     if (!l->env->failed)
@@ -47,6 +57,7 @@ bool log_has_tier_state(const struct log *l)
     return l->tier != NULL;
 }
 
+// Returns whether no fiber works on the log (the gate counts them), and all its appends and fences are durable.
 static bool is_quiet(const struct log *l)
 {
     uint64_t fences = SL_MAX(l->floor_sequence, l->swap_sequence);
@@ -54,7 +65,8 @@ static bool is_quiet(const struct log *l)
            journal_durable_sequence(l->env->journal) >= fences;
 }
 
-// Compaction gives way as for a truncation. The gate closes only behind the last: those inside would take that for a deletion.
+// Compaction gives way as it does for a truncation. The gate closes to new fibers (LOG_OP_SWITCH) only after the last one has left,
+// because a fiber inside would take a closed gate for a deletion.
 int log_move_freeze(struct log_move *m, uint64_t until)
 {
     struct log *l = m->l;
@@ -72,8 +84,9 @@ int log_move_freeze(struct log_move *m, uint64_t until)
     return 0;
 }
 
-// What has the partition's name in the target is no log of this run: an earlier move could not remove it, or it is another topic's.
-// It goes before the journal says anything of that name.
+// Frees the partition's name in the target, before the journal says anything of that name. A directory there is no log of this broker
+// process. If it is marked, an earlier move could not remove it, and it is discarded. Any other, such as another topic's, is kept as
+// -stray.
 static int clear_name(struct log_move *m)
 {
     const struct log *l = m->l;
@@ -132,7 +145,8 @@ static int await_room(struct log_move *m, size_t bytes)
     return log_env_await_room(m->to, (uint32_t)bytes, JOURNAL_WAIT_NS);
 }
 
-// The entry of a truncation: it takes the place of all that this journal and its checkpoint say of an earlier stay here (S14).
+// Writes the log's whole state to the target's journal, and waits until it is durable. The entry is that of a truncation, so it replaces
+// all that this journal and its checkpoint say of an earlier stay of the log in this directory (S14).
 static int journal_state(struct log_move *m)
 {
     const struct log *l = m->l;
@@ -161,7 +175,7 @@ static int journal_state(struct log_move *m)
     return rc ? rc : await_group(m->to, sequence, journal_deadline(m));
 }
 
-// Nothing of the log remains in that journal (S3). Returns the fence's group.
+// Adds a fence to the journal of `env`, after which replay restores nothing of the log there (S3). Returns the fence's commit group.
 static uint64_t void_in(struct log *l, struct log_env *env)
 {
     struct log_env *own = l->env;
@@ -207,7 +221,7 @@ void log_move_revoke(struct log_move *m)
     unmark(m->l);
 }
 
-// As after a clean start: nothing of it is in memory, and its file is closed and as long as its records.
+// Resets a segment to its state after a clean startup: no records are in memory, and the file is closed and as long as its records.
 static void segment_rehome(struct segment *s, struct log_env *to)
 {
     SL_ASSERT(s->file < 0 && !s->users && s->flushed == s->size && s->name == SEG_NAMED);
@@ -242,11 +256,11 @@ void log_move_commit(struct log_move *m)
     m->from->logs_n--;
     m->to->logs_n++;
     l->env = m->to;
-    fiber_cond_broadcast(&m->from->changed); // those that wait for the log go on to wait in the target
+    fiber_cond_broadcast(&m->from->changed); // the log's waiters now wait in the target's shard
     l->linked = false;
     l->hint = (struct log_mark){0};
     l->run = (struct journal_run){0};
-    l->touched = 0; // the next append logs the head of its block (S5)
+    l->touched = 0; // the next append journals the earlier bytes of its block too (S5)
     l->last_sequence = l->floor_sequence = l->swap_sequence = l->dirty.written_through = 0;
     l->confirmed = l->direct_end = 0;
     l->noted = m->high_watermark;
@@ -254,7 +268,7 @@ void log_move_commit(struct log_move *m)
     log_report_preallocated(l);
 }
 
-// On a full disk the journal may have no place for the fence, and this is what makes space.
+// Goes on even if the fence does not become durable in time: on a full disk the journal may have no room, and this removal makes space.
 int log_move_leave(struct log_move *m)
 {
     (void)await_group(m->from, m->fence, journal_deadline(m));

@@ -1,4 +1,8 @@
-// See prefetch.h.
+// Prefetches into the CPU cache what a group of appends will touch (prefetch.h). It changes nothing, and cannot fail.
+//
+// Each stage reads pointers that the stage before has prefetched: the log, its tables, the active segment and the producer's entry, the
+// last extent (the buffer that takes new records), and that extent's free bytes. All appends pass one stage before the next begins, so
+// their cache misses overlap.
 #include "engine/log/prefetch.h"
 
 #include "engine/base/prefetch.h"

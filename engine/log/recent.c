@@ -1,13 +1,20 @@
+// Frees the memory of recent records that are already in their segments (recent.h). The unit is the *extent*, a buffer from the shard's
+// tail pool. A written extent waits on env->lru. When the pool's use exceeds its budget, the oldest become *retained*: they only serve
+// fetches, and are the first to be freed. A later fetch of freed records reads the disk, so nothing is lost.
+//
+// Extents are freed for three reasons: appends need the memory (log_env_trim, log_env_reclaim), another shard wants its share of the
+// memory that all shards borrow from the *lender* (log_env_balance), or the machine is short of memory (log_env_shed).
 #include "engine/log/recent.h"
 
 #include "engine/log/log_private.h"
 #include "engine/log/segment/retained.h"
 
-enum { EVICT_EXTENTS = 1024, RETURN_SLABS = 32 }; // at most, in one call
+enum { EVICT_EXTENTS = 1024, RETURN_SLABS = 32 }; // the most that one call frees or gives back
 // A shard whose retained records are all older than this has no claim to a share of the loans.
 static const uint64_t IDLE_NS = 600ull * 1000 * 1000 * 1000;
 
-// Takes it off the lru. One behind another extent, or one that is being written, comes back when that has changed.
+// Takes the extent off the lru, and retains it if it is the first of its segment. An extent behind another one, or one that is being
+// written, returns to the lru when that has changed.
 static void retain(struct log_env *env, struct extent *e)
 {
     list_remove(&e->lru);
@@ -15,7 +22,7 @@ static void retain(struct log_env *env, struct extent *e)
         env->retained_at = reactor_now(env->r);
 }
 
-// Segments are also freed after the reactor is, so they do not update the gauge themselves.
+// Updates the gauge of retained bytes. Segments cannot do that themselves, because some are freed after the reactor is.
 static void report(struct log_env *env)
 {
     reactor_count(env->r, METRIC_RETAINED_BYTES, env->retained_bytes - env->retained_reported);
@@ -45,7 +52,8 @@ void log_env_trim(struct log_env *env)
     report(env);
 }
 
-// A refusal stands while the shard takes what the others return.
+// Returns what the shard reports to the lender. LENDER_REFUSED makes the other shards give back what exceeds their shares. It begins when
+// appends displace records although this shard is below its share, and lasts while the shard takes what the others return.
 static enum lender_need need_of(const struct log_env *env, const struct lender *l, uint64_t borrowed)
 {
     if (reactor_now(env->r) - env->retained_at >= IDLE_NS)
@@ -55,6 +63,8 @@ static enum lender_need need_of(const struct log_env *env, const struct lender *
     return refused ? LENDER_REFUSED : LENDER_ACTIVE;
 }
 
+// Gives free slabs back, evicting extents if there are none, until the pool has borrowed at most `keep` bytes. The work of one call is
+// bounded.
 static void return_loan(struct log_env *env, uint64_t keep)
 {
     for (int i = 0; i < 4 * EVICT_EXTENTS; i++) {
@@ -98,9 +108,10 @@ uint64_t log_env_shed(struct log_env *env)
 {
     struct buf_pool_stats pool;
     buf_pool_get_stats(env->tail_pool, &pool);
-    // The newest go too if they are scattered over slabs that are mostly empty.
+    // The newest extents are freed too if they are scattered over slabs that are mostly empty.
     uint64_t occupied = (pool.slabs - pool.slabs_free) * BUF_POOL_SLAB;
-    // Not by what is in use: the small extents of many logs take far more than their records, and are retained late.
+    // The bytes that should stay. pool.in_use is only a fallback: the small extents of many logs take far more than their records, and
+    // are retained late.
     uint64_t stay = env->recent_bytes ? env->recent_bytes + env->dirty_bytes : pool.in_use;
     bool scattered = occupied > 2 * (stay + BUF_POOL_SLAB);
     uint64_t freed = scattered ? log_env_reclaim(env, 1) : retained_evict(env);

@@ -1,4 +1,9 @@
-// See reread.h.
+// Reads bytes of a segment again, for a fetch response that has given its memory back because its client is slow (reread.h).
+//
+// The segment is looked up by its file id, which changes whenever its bytes do. log_reread_memory copies from the recent records and the
+// read cache. log_reread_file reads the disk, in a fiber. If the log no longer has the file, it is looked for in the *trash*, where the
+// files of removed segments wait for their deletion. -ESTALE means that the bytes are gone for good. -EAGAIN means that the caller should
+// try again, as during a truncation, while the files are being renamed, or when memory is short.
 #include "engine/log/reread.h"
 
 #include "engine/log/log_private.h"
@@ -19,18 +24,19 @@ static struct segment *segment_of(const struct log *l, const struct log_span *sp
     return NULL;
 }
 
-// For a file that is not the log's. 0: it is in the trash; -EAGAIN: that is not settled; -ESTALE.
+// For a file that is no longer the log's. Returns 0 if it is in the trash, -EAGAIN if that is not settled yet, and -ESTALE if it is gone.
 static int find_removed(const struct log *l, const struct log_span *span, uint32_t n)
 {
     if (l->gate.op == LOG_OP_TRUNCATE)
         return -EAGAIN;
     if (trash_has(&l->home, span->file_id, (uint64_t)span->pos + n))
         return 0;
-    // Retention and compaction hold both while a segment has left the log, and its files are being renamed.
+    // Retention and compaction hold both locks while a segment has left the log, and its files are being renamed.
     return l->life_lock.held && l->io_lock.held ? -EAGAIN : -ESTALE;
 }
 
-// Returns how many bytes, at most to the end of one extent of the cache.
+// Copies from the recent records, or else from one buffer of the read cache. Returns the number of bytes, which is 0 if `pos` is not in
+// memory.
 static uint32_t copy_some(struct segment *s, uint32_t pos, uint8_t *to, uint32_t n)
 {
     if (retained_peek(s, pos, to, n))

@@ -1,4 +1,12 @@
-// See resend.h.
+// Finds the original of a batch that an idempotent producer has resent, when the producer state no longer lists it (resend.h). In a
+// fiber:
+// 1. `locate` looks for the producer's batch with the same epoch and sequence number. Headers can only be read forwards, so it goes back
+//    through a segment in growing steps of offsets. Between segments, the producer snapshot says where the producer's previous batch is.
+//    The search ends at the original, or once it has met an earlier batch of the producer.
+// 2. `verify` compares the stored batch with the resent one: by CRC, and if that differs, record by record.
+//
+// Both steps yield to other work. They end with -ECANCELED if the shard stops, the log closes or a truncation waits. A missing or damaged
+// snapshot only makes the search read more. A damaged stored batch gives -EBADMSG, and its segment is reported for repair.
 #include "engine/log/resend.h"
 
 #include "engine/base/crc32c.h"
@@ -11,15 +19,15 @@
 
 // Offsets that the first step backwards covers; each further step covers four times as many.
 enum { FIRST_SPAN = 256 };
-enum { PIECE_BYTES = 256 << 10 }; // of a batch that are read or summed between two pauses
+enum { PIECE_BYTES = 256 << 10 }; // bytes of a batch that are read or summed between two pauses
 
 struct search {
     struct log *l;
     const struct batch_info *resent;
-    struct producer_duplicate *original;
-    int64_t before; // the original lies below this offset
-    bool nearer;    // this segment or its snapshot had a later batch of the producer
-    bool over, found;
+    struct producer_duplicate *original; // receives the offsets and the timestamp of the match
+    int64_t before;                      // the original lies below this offset
+    bool nearer;                         // this segment or its snapshot had a later batch of the producer
+    bool over, found;                    // the search has ended; it has ended at the original
 };
 
 static int pause_search(void *log)
@@ -32,7 +40,8 @@ static int pause_search(void *log)
 }
 
 // ---- the batch with the same sequences ----------------------------------------------------------------------------------------
-// Negative: the batch precedes the resent one. Sequences wrap.
+// Compares a stored batch of the producer with the resent one. The result is negative if the stored batch is earlier or of another epoch,
+// 0 for the same sequence number, and positive if it is later. Sequence numbers wrap around.
 static int compare(const struct search *x, int16_t epoch, int32_t base_sequence)
 {
     if (epoch != x->resent->producer_epoch)
@@ -41,6 +50,7 @@ static int compare(const struct search *x, int16_t epoch, int32_t base_sequence)
     return ahead > INT32_MAX / 2 ? -1 : ahead;
 }
 
+// Ends the search at the batch with the same first sequence number. That is the original only if it spans as many offsets.
 static void take(struct search *x, const struct producer_duplicate *batch)
 {
     x->over = true;
@@ -48,7 +58,8 @@ static void take(struct search *x, const struct producer_duplicate *batch)
     *x->original = *batch;
 }
 
-// True: the step ends here.
+// Looks at one header, in the order of the log. Returns true if the step ends here. After an earlier batch of the producer the step goes
+// on, since the original may follow, but no further step is needed.
 static bool visit(struct search *x, const struct batch_info *b)
 {
     if (b->base_offset >= x->before)
@@ -85,7 +96,7 @@ static int step_back(struct search *x, struct segment *s, int64_t from)
     return rc == -ENOENT ? 0 : rc;
 }
 
-// The snapshot at x->before has the producer's last batch below that offset. Without one the search just goes on.
+// The snapshot at x->before has the producer's last batch below that offset. Without a usable snapshot the search just goes on.
 static int follow_snapshot(struct search *x)
 {
     struct producer_state state;
@@ -121,7 +132,7 @@ static int search_segment(struct search *x, struct segment *s)
     return rc || x->over || !x->before ? rc : follow_snapshot(x);
 }
 
-// RESEND_FOUND says only that *original has the same sequences.
+// Returns an enum resend_result or -errno. Here RESEND_FOUND says only that *original has the same sequence numbers.
 static int locate(struct log *l, struct resent_batch *resent, struct producer_duplicate *original)
 {
     struct search x = {.l = l, .resent = &resent->info, .original = original, .before = resent->before};
@@ -143,13 +154,15 @@ static int locate(struct log *l, struct resent_batch *resent, struct producer_du
 }
 
 // ---- its contents -------------------------------------------------------------------------------------------------------------
+// The candidate for the original: its segment, byte position and header.
 struct stored {
     struct segment *segment;
     uint32_t pos;
     struct batch_info info;
 };
 
-// The CRC that the resent batch has with the stored one's times. So LogAppendTime costs no read, whatever the batch's size.
+// Computes the CRC that the resent batch would have with the stored batch's timestamps. So a batch that got LogAppendTime is matched
+// without reading its records, whatever its size.
 static int crc_as_stored(struct log *l, const struct resent_batch *resent, const struct batch_info *stored,
                          uint32_t *crc)
 {
@@ -169,7 +182,7 @@ static int crc_as_stored(struct log *l, const struct resent_batch *resent, const
     return rc;
 }
 
-// A damaged batch must not pass for another producer's.
+// Reads the whole stored batch and checks its CRC, because a damaged batch must not pass for another producer's.
 static int read_stored(struct log *l, const struct stored *b, uint8_t *out)
 {
     uint32_t crc = 0;
@@ -217,7 +230,7 @@ static int compare_stored(struct log *l, const struct resent_batch *resent, cons
                                                                    : compare_records(l, resent, b);
 }
 
-// A snapshot may have named a batch that is gone.
+// Compares the batch at `base_offset` with the resent one. That batch may be gone, if only a snapshot has named it.
 static int verify(struct log *l, const struct resent_batch *resent, int64_t base_offset)
 {
     struct stored b = {.segment = log_segment_for(l, base_offset, NULL)};

@@ -1,4 +1,14 @@
-// See reuse.h.
+// Keeps the files of segments that retention has deleted, and lets new segments overwrite them, which makes synced writes faster. reuse.h
+// has the states of a file. The three sections follow a file:
+// 1. Retention offers the file. When its delete delay has passed, the *trash* (the shard's queue of files to delete) calls accept_file,
+//    and the file waits if the disk's limit has room.
+// 2. A roll by size takes the oldest file that suits (reuse_take). It creates a *marker*, a small file with the newest timestamp of the
+//    old batches, by which recovery distinguishes them from new ones (S19).
+// 3. Deleted records must be gone by a deadline, or at once when disk space is short. A waiting file then returns to the trash. An active
+//    segment is shortened in steps, and then rolled and truncated to its records.
+//
+// If a file cannot be opened, allocated or marked, it returns to the trash, and the roll creates a new file. The log directory goes
+// offline if a marker cannot be removed again, or after an I/O error in step 3.
 #include "engine/log/reuse.h"
 
 #include "engine/base/path_sizes.h"
@@ -12,25 +22,27 @@
 #include <errno.h>
 #include <stdlib.h>
 
+// A deleted segment's file that is offered or waiting.
 struct old_file {
     struct trash_offer offer;
-    struct list_node of_log; // oldest first
-    struct list_node of_env; // linked while it waits, and counts against the disk's limit
+    struct list_node of_log; // on log.old_files, oldest first
+    struct list_node of_env; // on reuse_env.waiting while it waits, and counts against the disk's limit
     struct log *l;
-    int64_t base, end; // offsets
-    int64_t max_timestamp;
-    uint64_t number; // in its name
-    uint64_t deadline;
-    uint32_t bytes;
+    int64_t base, end;     // the offsets that the deleted segment had
+    int64_t max_timestamp; // the newest timestamp of its batches, in ms
+    uint64_t number;       // the trash's number in the file's name
+    uint64_t deadline;     // when its removal must begin, in monotonic ns
+    uint32_t bytes;        // the file's length
 };
 
+// A shortage of disk space ends all deadlines. UINT64_MAX stands for no deadline.
 static bool has_passed(const struct log_env *env, uint64_t deadline)
 {
     return deadline != UINT64_MAX && SL_MIN(deadline, env->reuse.short_since) <= reactor_now(env->r);
 }
 
 // ---- deleted files --------------------------------------------------------------------------------------------------------
-// A directory behind a link may be on another disk.
+// A partition directory that is a symbolic link is excluded, because it may be on another disk.
 static bool may_reuse(const struct log *l)
 {
     const struct reuse_env *e = &l->env->reuse;
@@ -43,8 +55,8 @@ static bool has_size(const struct log *l, uint32_t bytes)
     return bytes <= l->cfg.segment_bytes && bytes >= l->cfg.segment_bytes / 2;
 }
 
-// A file system that always copies on write would gain nothing, and need space for each block (S8).
-// Behind a link, new records would lie outside of the log directory.
+// Opens the file if its file system overwrites blocks in place, or else returns -1. One that always copies on write would gain nothing,
+// and need free space for each block (S8). A symbolic link is refused, since new records would lie outside of the log directory.
 static io_file open_in_place(struct log *l, const char *path)
 {
     struct reuse_env *e = &l->env->reuse;
@@ -61,11 +73,14 @@ static io_file open_in_place(struct log *l, const char *path)
     return rc < 0 ? -1 : file;
 }
 
+// On XFS with reflinks a copy may share the file's blocks, so that overwriting them needs free space. Files are then reused only beside a
+// *ballast*, a file that reserves the space for a replay after a crash.
 static bool lacks_ballast(const struct log_env *env)
 {
     return env->reuse.may_share && !env->reuse.ballast;
 }
 
+// Sets s->reusable, and first creates the ballast if one is needed.
 static void check_file(struct log *l, struct segment *s)
 {
     char path[SL_PATH_BYTES];
@@ -90,19 +105,21 @@ void reuse_prepare(struct log *l, uint32_t i)
     (void)segment_newest_ms(s, &ms);
 }
 
-static bool breaks(const struct log *l, int64_t ms, int64_t bytes)
+// Returns whether the log's first segment exceeds a retention of `ms` or of `bytes`. A negative limit is none.
+static bool exceeds_retention(const struct log *l, int64_t ms, int64_t bytes)
 {
     const struct segment *s = l->segments[0];
     return (ms >= 0 && reactor_wall_ms(l->env->r) - s->max_timestamp > ms) ||
            (bytes >= 0 && log_size_bytes(l) - s->size >= (uint64_t)bytes);
 }
 
-// By this replica's own rules, whoever has moved the log start. Who deletes records before their time wants them gone.
+// Returns whether the first segment has expired by this replica's own retention, whoever has moved the log start. A segment that was
+// deleted before its time, as by DeleteRecords, is not kept: the operator wants those records gone.
 static bool has_expired(const struct log *l)
 {
     const struct log_config *c = &l->cfg;
-    return breaks(l, c->retention_ms, c->retention_bytes) ||
-           (c->tiered && breaks(l, c->local_retention_ms, c->local_retention_bytes));
+    return exceeds_retention(l, c->retention_ms, c->retention_bytes) ||
+           (c->tiered && exceeds_retention(l, c->local_retention_ms, c->local_retention_bytes));
 }
 
 bool reuse_is_wanted(const struct log *l)
@@ -118,6 +135,7 @@ static void unlist(struct old_file *f)
     list_remove(&f->of_env);
 }
 
+// Leaves the file to the trash, and frees `f`. `dir` is the log's directory.
 static void drop(struct old_file *f, const char *dir)
 {
     if (list_linked(&f->of_env))
@@ -127,7 +145,7 @@ static void drop(struct old_file *f, const char *dir)
     free(f);
 }
 
-// The shards of a disk share its limit.
+// Counts a waiting file against sluice.segment.reuse.bytes, which the shards of a disk share. Returns false if it does not fit.
 static bool count_if_room(struct log_env *env, uint32_t bytes)
 {
     if (trash_count_waiting(env, bytes) <= env->reuse.cfg.bytes)
@@ -136,6 +154,8 @@ static bool count_if_room(struct log_env *env, uint32_t bytes)
     return false;
 }
 
+// The trash calls this when the file's delete delay has passed. `unread` means that nobody reads the file. Returns whether the file is
+// kept.
 static bool accept_file(struct trash_offer *offer, bool unread)
 {
     struct old_file *f = SL_CONTAINER_OF(offer, struct old_file, offer);
@@ -144,7 +164,7 @@ static bool accept_file(struct trash_offer *offer, bool unread)
         drop(f, f->l->dir);
         return false;
     }
-    struct list_node *next = &env->reuse.waiting; // delete delays differ by topic
+    struct list_node *next = &env->reuse.waiting; // sort by deadline: delete delays differ by topic
     while (next->prev != &env->reuse.waiting &&
            list_entry(next->prev, struct old_file, of_env)->deadline > f->deadline)
         next = next->prev;
@@ -188,8 +208,8 @@ void reuse_forget(struct log *l)
 }
 
 // ---- reused segments ------------------------------------------------------------------------------------------------------
-// The oldest that suits. The new segment is expected to fill as fast as `full` did, with a quarter to spare: at the deadline it would
-// have to roll early.
+// Returns the oldest waiting file that suits, and drops the older ones. The new segment is expected to fill as fast as the segment `full`
+// did. That time and a quarter more must fit before the deadline, at which the segment would have to roll early.
 static struct old_file *choose(struct log *l, const struct segment *full, int64_t base, int64_t max_timestamp)
 {
     uint64_t fill_ms = (uint64_t)SL_MAX(reactor_wall_ms(l->env->r) - full->created_ms, INT64_C(0));
@@ -207,7 +227,7 @@ static struct old_file *choose(struct log *l, const struct segment *full, int64_
     return NULL;
 }
 
-// Another name, as a backup has, would lose its bytes.
+// Opens the file unless its size has changed or it has a second hard link: a backup with such a link would lose its bytes.
 static io_file open_alone(struct log *l, const struct old_file *f)
 {
     char path[SL_PATH_BYTES];
@@ -216,7 +236,7 @@ static io_file open_alone(struct log *l, const struct old_file *f)
     return fio_stat(path, &st) || st.links > 1 || st.size != f->bytes ? -1 : open_in_place(l, path);
 }
 
-// Before any record is accepted, since it needs space (S8).
+// The marker needs disk space, so it is created before any record is accepted (S8). reuse_sync_marker syncs it later.
 static int make_marker(const struct segment *s, int64_t old_ms)
 {
     char path[SL_PATH_BYTES];
@@ -248,7 +268,8 @@ static bool open_marked(struct log *l, struct segment *s, const struct old_file 
     io_file file = open_alone(l, f);
     if (file < 0)
         return false;
-    // A restored file may have holes (S8). The ballast comes last: it may go until the log has this segment.
+    // A file that was restored from a backup may have holes, which must be allocated (S8). The ballast is checked last, because it may be
+    // removed at any time until the log has this segment.
     if (fio_fallocate(file, 0, f->bytes) || make_marker(s, f->max_timestamp) || lacks_ballast(l->env)) {
         (void)fio_close(file);
         undo_marker(l, s);
@@ -272,7 +293,7 @@ bool reuse_take(struct log *l, struct segment *s, uint32_t bytes, int64_t max_ti
     const struct segment *full = log_active(l);
     struct log_env *env = l->env;
     if (bytes && full && full->reuse.old_ms < INT64_MAX && !segment_admits(full, max_timestamp))
-        reuse_pause(l); // its producer would end the next ones too
+        reuse_pause(l); // this batch is too old for a reused file, and its producer's next ones would be too
     if (!may_reuse(l) || !full || (uint64_t)full->size + bytes <= l->cfg.segment_bytes)
         return false;
     struct old_file *f = choose(l, full, s->base_offset, max_timestamp);
@@ -328,7 +349,8 @@ void reuse_expect_offset(struct log *l, int64_t offset)
         s->reuse.old_ms = INT64_MAX;
 }
 
-// Holds space_lock, and the file is open. Appends need space that is allocated (S8), so none goes beyond `length` meanwhile.
+// Truncates the open file to `length`, a block boundary. The caller holds space_lock. `allocated` is lowered first: appends need
+// allocated space (S8), so none goes beyond `length` meanwhile.
 static int shorten(struct segment *s, uint32_t length)
 {
     uint32_t had = s->allocated;
@@ -423,7 +445,7 @@ static bool has_step_left(const struct log *l)
     return active_is_due(l) && !gives_way(l) && reuse_old_bytes(l) > (uint64_t)l->env->trash_step + IO_BLOCK;
 }
 
-// In steps, as the trash frees space (trash.h).
+// Removes most old bytes of the active segment in paced steps, as the trash frees space (segment/trash.h).
 static int shrink_active(struct log *l)
 {
     int rc = 0;
@@ -444,7 +466,8 @@ static int shrink_active(struct log *l)
     return rc;
 }
 
-// Holds life_lock, as all who roll a log without an append. Only a seal may truncate a file inside a block (S5).
+// Removes the last old bytes by rolling and finishing the segment, because only a seal may truncate a file inside a block (S5). The
+// caller holds life_lock, as all code does that rolls a log without an append.
 static int finish_due(struct log *l)
 {
     fiber_lock(&l->space_lock);

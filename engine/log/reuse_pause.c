@@ -1,4 +1,6 @@
-// See reuse_pause.h.
+// Pauses a log's reuse of deleted segment files, so that records which an operator purges by lowering the retention do not linger in a
+// kept file (reuse_pause.h). The only state is log.reuse_paused_until, in monotonic ns. A lowered retention pauses for
+// sluice.segment.reuse.ms. Startup, which does not know the earlier retention, pauses until the log's first removal of segments.
 #include "engine/log/reuse_pause.h"
 
 #include "engine/log/log_private.h"
@@ -16,13 +18,14 @@ void reuse_pause(struct log *l)
     reuse_drop(l, l->dir);
 }
 
-// A negative limit is none.
+// Compares two retention limits. A negative value means unlimited.
 static bool is_lower(int64_t next, int64_t limit)
 {
     return next >= 0 && (limit < 0 || next < limit);
 }
 
-// A purge may take several retention checks. Local retention deletes no record.
+// The pause lasts, because a purge may take several retention checks. Local retention is ignored: it deletes no record from the topic.
+// Provisional settings are the placeholders from before the topic's own are known, so replacing them is no purge.
 void reuse_pause_if_lowered(struct log *l, const struct log_config *next)
 {
     const struct log_config *c = &l->cfg;

@@ -1,5 +1,6 @@
-// The times in which a log keeps no deleted file for reuse (reuse.h), mostly because its retention may be purging records: who lowers
-// a retention wants them gone. The log's reactor only; nothing suspends.
+// A log can keep the files of expired segments, to overwrite them with new ones (reuse.h). This header has the pauses in which it keeps
+// none. The main reason is a *purge*: an operator who lowers a retention wants the records gone, and not lingering in a kept file.
+// The functions run on the log's reactor, and none suspends.
 #ifndef SLUICE_ENGINE_LOG_REUSE_PAUSE_H
 #define SLUICE_ENGINE_LOG_REUSE_PAUSE_H
 
@@ -9,13 +10,13 @@ struct log;
 struct log_config;
 
 bool reuse_is_paused(const struct log *l);
-// Drops the log's files, and keeps none for sluice.segment.reuse.ms.
+// Gives up the files that the log has kept, and keeps none for sluice.segment.reuse.ms.
 void reuse_pause(struct log *l);
-// The log is about to get these settings. Pauses if they lower its retention.
+// Call it before the log gets the settings `next`. Pauses if they lower its retention.
 void reuse_pause_if_lowered(struct log *l, const struct log_config *next);
-// The log has been recovered. The last run's retention is not known, so it pauses until reuse_note_removal.
+// Call it after recovery. The retention may have been lowered across the restart, so a log with records pauses until reuse_note_removal.
 void reuse_pause_after_start(struct log *l);
-// Segments have been removed, and none is left below the log start.
+// Call it when segments have been removed, and none is left below the log start. Ends the pause that began at startup.
 void reuse_note_removal(struct log *l);
 
 #endif

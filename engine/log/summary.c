@@ -1,3 +1,10 @@
+// Maintains a log's *first dirty offset*, below which compaction is done, and makes its *summary*: that offset and the total size of its
+// closed segments. The journal stores the summary in checkpoints and in *fences*, the entries that precede a removal or replacement of
+// segments. So startup need not read closed segments after a crash. The contracts are in summary.h.
+//
+// At startup log_apply_summary adds up the segments that were found. They may have the noted size, or the size after the *swap*
+// (compaction's replacement of segments) that was under way. With any other size it warns, notes the missing bytes for the repair, and
+// resets the first dirty offset, so that compaction starts over.
 #include "engine/log/summary.h"
 
 #include "engine/log/log_private.h"
@@ -43,7 +50,7 @@ void log_restore_first_dirty(struct log *l, int64_t offset)
     log_set_first_dirty(l, offset <= (s ? s->base_offset : l->appended.offset) ? offset : 1);
 }
 
-// Of the segments that begin in [from, upto) and reach beyond the log start `start`.
+// Returns the total size of the segments that begin in [from, upto) and reach beyond the log start `start`.
 static int64_t bytes_of(const struct log *l, int64_t start, int64_t from, int64_t upto)
 {
     int64_t bytes = 0;
@@ -55,7 +62,8 @@ static int64_t bytes_of(const struct log *l, int64_t start, int64_t from, int64_
     return bytes;
 }
 
-// Compaction replaces segments, so there the loss is not tied to one. The operator can give up a loss that no repair is working on.
+// Compaction replaces segments, so in a compacted log the loss is not tied to one segment. The operator can give up a loss that no repair
+// is working on (sluice.damage.give.up).
 bool log_awaits_missing_records(const struct log *l)
 {
     const struct offset_range *g = &l->cfg.give_up;
@@ -102,7 +110,7 @@ struct log_summary log_summarize(const struct log *l, int64_t start, const struc
     return s;
 }
 
-// A fence after that of a deletion could outlive it in the journal.
+// A log that is being deleted gets no further fence, because that could outlive the deletion's fence in the journal.
 void log_journal_summary(struct log *l)
 {
     if (!l->env->failed && !gate_is_closed(&l->gate) && !gate_is_taken(&l->gate) &&
@@ -123,5 +131,5 @@ void log_apply_summary(struct log *l, const struct log_summary *s, int64_t start
            "expected=%lld",
            l->topic, l->partition, (long long)found, (long long)s->bytes);
     l->bytes_missing = SL_MAX(SL_MAX(s->growth, 0) - excess, 0);
-    log_set_first_dirty(l, s->first_dirty > 0); // they may be older copies
+    log_set_first_dirty(l, s->first_dirty > 0); // the segments may be older, less compacted copies
 }

@@ -1,4 +1,12 @@
-// See tier_holds.h.
+// Keeps the *holds* of tiered storage. A hold names a partition for which the remote store has, or may have, another broker's objects.
+// While any hold is *shown* (the store has such objects), this broker may be a copy of that one, and deletes nothing in the store
+// (tier_holds.h).
+//
+// The holds are a hash table under a mutex. Atomic counters beside it let tier_holds_forbid decide without the lock. The table is saved
+// as a text file, which is replaced as a whole, and removed when no hold is left.
+//
+// Until the file has been loaded, or is known not to exist, all deletions are forbidden. A damaged line is ignored with a warning. After
+// a failed save, the next call saves again.
 #include "engine/log/tier_holds.h"
 
 #include "engine/base/canary.h"
@@ -14,6 +22,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+// The hash key is the beginning of a struct tier_hold: its topic id and partition.
 enum { FILE_MAX = 1 << 30, KEY_BYTES = offsetof(struct tier_hold, partition) + sizeof(int32_t) };
 
 struct row {
@@ -22,11 +31,11 @@ struct row {
 };
 
 struct tier_holds {
-    pthread_mutex_t lock; // of `rows` and `changed`
-    struct row *rows;
-    bool changed; // the file differs from `rows`
-    _Atomic bool loaded;
-    _Atomic int shown, awaited;
+    pthread_mutex_t lock;       // protects `rows` and `changed`
+    struct row *rows;           // the hash table of holds
+    bool changed;               // the file differs from `rows`
+    _Atomic bool loaded;        // the file has been read, or does not exist
+    _Atomic int shown, awaited; // the number of shown holds; the count of tier_holds_await
 };
 
 struct tier_holds *tier_holds_create(void)
@@ -121,7 +130,7 @@ void tier_holds_await(struct tier_holds *h, int change)
     h->awaited += change;
 }
 
-// A leader puts its hold before it stops being awaited, so the counts are read in the other order.
+// A leader adds its hold before it lowers `awaited`. So `awaited` is read before `shown`, or both could be seen as 0.
 bool tier_holds_forbid(const struct tier_holds *h)
 {
     return (!h->loaded || h->awaited > 0 || h->shown > 0) && !SL_CANARY(TIER_COPY_DELETES);
@@ -178,7 +187,7 @@ int tier_holds_load(struct tier_holds *h, const char *dir)
     return h->loaded ? 0 : rc;
 }
 
-// Returns whether the file has to change.
+// Returns whether the file has to change. If so, it prints all holds into `text`.
 static bool take_changes(struct tier_holds *h, struct sbuf *text)
 {
     char id[SL_UUID_TEXT_LEN + 1];
@@ -200,7 +209,7 @@ static int replace_file(const char *dir, const struct sbuf *text)
     snprintf(path, sizeof(path), "%s/" TIER_HOLDS_FILE, dir);
     if (text->failed || text->len)
         return text->failed ? -ENOMEM : fio_write_file(path, text->data, text->len);
-    int rc = fio_unlink(path, false); // a hold that a crash brings back is checked, and ends again
+    int rc = fio_unlink(path, false); // not synced: a hold that a crash brings back just ends again
     return rc == -ENOENT ? 0 : rc;
 }
 

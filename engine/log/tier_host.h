@@ -1,13 +1,15 @@
-// Tiered logs need these services from the broker. One for the process, made before its shards; see
-// tier/tier.h.
+// What tiered logs need from the broker: the remote store, settings, and callbacks into the cluster metadata. There is one tier_host for
+// the process. It is made before the shards, which all share it. tier/tier.h describes tiered storage.
 #ifndef SLUICE_ENGINE_LOG_TIER_HOST_H
 #define SLUICE_ENGINE_LOG_TIER_HOST_H
 
 #include "engine/log/log.h"
 
-// Offsets that a leader leaves unused when it continues from the store (T11). One filler spans them, so no crash leaves a part.
+// A leader that has lost its local log continues at the end of the remote records. It first skips this many offsets, because consumers
+// may have read further (T11). One *filler*, a batch without user records, spans them all, so no crash leaves only a part.
 enum { TIER_GAP = BATCH_SPAN_MAX };
-// A restored partition's leader epoch lies so far above those in the store (T12).
+// A partition that is restored from the store gets a leader epoch this far above those in the store, so that no epoch is used twice
+// (T12).
 enum { TIER_EPOCH_GAP = 1000000 };
 
 struct bucket;
@@ -15,44 +17,50 @@ struct tier_holds;
 
 // What the metadata says of a log now.
 struct tier_facts {
-    int32_t partitions;   // of its topic
-    int32_t leader_epoch; // of the partition
-    bool leads;           // this broker does
+    int32_t partitions;   // the topic's number of partitions
+    int32_t leader_epoch; // the partition's leader epoch
+    bool leads;           // this broker is the leader
     bool all_tier;        // the broker of every replica can follow a log that has remote records (T14)
 };
 
 enum tier_direction { TIER_UP, TIER_DOWN, TIER_DIRECTIONS };
 
-// What the broker has found out about its store (T16, T17).
+// What the broker has found out about its store. It uploads nothing before it has *claimed* the cluster's folder there (T16), and trusts
+// no listing of a store that may have been exchanged (T17).
 enum tier_standing {
-    TIER_STORE_UNCHECKED, // it has yet to show this broker's remote records: no listing counts until then
-    TIER_STORE_CHANGED,   // it lacks them
-    TIER_STORE_UNCLAIMED, // it may be read
-    TIER_STORE_FOREIGN,   // the same, and the cluster's folder belongs to another cluster with this id
-    TIER_STORE_OWNED,     // it may be written to
+    TIER_STORE_UNCHECKED, // the store has yet to show this broker's remote records; no listing counts
+    TIER_STORE_CHANGED,   // the store lacks those records
+    TIER_STORE_UNCLAIMED, // the store may be read, but is not claimed yet
+    TIER_STORE_FOREIGN,   // it may be read, but the folder belongs to another cluster with this id
+    TIER_STORE_OWNED,     // the store may be written to
 };
 
-// The functions are called on a shard's reactor.
+// The callbacks are called on a shard's reactor.
 struct tier_host {
-    struct bucket *bucket;    // NULL: this broker tiers nothing
-    struct tier_holds *holds; // with a bucket
+    struct bucket *bucket;    // the remote store; NULL: this broker tiers nothing
+    struct tier_holds *holds; // what forbids deletions in the store; set if there is a bucket
     char cluster_id[64];
-    bool clustered;
-    bool embedded;         // the store lies in a log directory
-    bool read_only;        // towards the store
-    bool restored;         // from the store, and not taken over: producers are refused
-    uint64_t memory_bytes; // for remote reads, of each shard
-    uint32_t reads_max;    // downloads of each shard at a time, and searches by time: each has a fiber
-    uint32_t block_bytes;  // TIER_BLOCK_BYTES, or less in tests
-    int32_t gap;           // TIER_GAP, or less in tests
-    uint64_t interval_ns;  // between two looks at a log
+    bool clustered; // the broker is a cluster node, not standalone
+    bool embedded;  // the store lies in a log directory
+    bool read_only; // the broker does not write to the store
+    // The broker was restored from the store, and has not taken over yet. Producers are refused.
+    bool restored;
+    uint64_t memory_bytes; // each shard's memory for remote reads
+    // The most downloads, and the most searches by time, that one shard runs at a time. Each has a fiber.
+    uint32_t reads_max;
+    uint32_t block_bytes;                // TIER_BLOCK_BYTES, or less in tests
+    int32_t gap;                         // TIER_GAP, or less in tests
+    uint64_t interval_ns;                // between two rounds of tiering work on a log
     _Atomic enum tier_standing standing; // set by engine/meta/tier/keeper.h
-    // False: the metadata has no such partition. `settings`, unless NULL, gets the topic's own, as in tier_footer.h.
+    // Fills `out`, or returns false if the metadata has no such partition. `settings`, unless NULL, gets the topic's own settings, in the
+    // form of tier_footer.h.
     bool (*facts)(struct reactor *r, const struct log *l, struct tier_facts *out, struct sbuf *settings);
-    // Fiber. True: the reactor's metadata, and its logs' settings, have all that was committed before the call.
+    // Fiber. Returns true once the reactor's metadata, and its logs' settings, have all that was committed before the call.
     bool (*await_present)(struct tier_host *h, struct reactor *r);
-    uint64_t (*rate)(struct reactor *r, enum tier_direction d); // bytes a second of the broker; 0: no limit
-    _Atomic uint64_t paid_until[TIER_DIRECTIONS];               // monotonic ns, for these rates
+    // Returns the broker's limit for uploads or downloads, in bytes a second; 0: no limit.
+    uint64_t (*rate)(struct reactor *r, enum tier_direction d);
+    // For each direction, the time (monotonic ns) up to which transfers have used up that rate.
+    _Atomic uint64_t paid_until[TIER_DIRECTIONS];
 };
 
 #endif

@@ -1,3 +1,11 @@
+// Loads and stores sluice.tier, the file with the log start offset of a tiered partition, which may lie below its first local record. The
+// contracts are in tier_state.h, and the bytes in format/tier_file.h.
+//
+// The file has two *slots*. A write overwrites the older slot in place, and syncs it. So a torn write leaves the previous state, and a
+// write needs no free space. A load takes the newer of the slots that are sound.
+//
+// If no slot is sound, the log start becomes unknown, and is later taken from the remote store. A read error fails the load, except as
+// skips_unreadable allows. An I/O error of a write takes the log directory offline.
 #include "engine/log/tier_state.h"
 
 #include "engine/base/must.h"
@@ -38,8 +46,9 @@ void tier_state_create(struct log *l, bool unknown)
     l->tier->unknown = l->tier->file.remote = unknown;
 }
 
-// A power cut may leave the slot that was being written unreadable. As elsewhere, the operator says whether that is believed (S5).
-// After a clean shutdown no write was under way, and a cluster node takes the slot for a damaged one.
+// Returns whether an unreadable slot counts as a damaged one. A power failure may leave the slot that was being written unreadable, but
+// only the operator may declare it torn (sluice.unreadable.is.torn, S5). After a clean shutdown no write was under way, and a cluster
+// node, whose settings are still provisional in recovery, skips the slot by itself.
 static bool skips_unreadable(const struct log *l)
 {
     return store_takes_unreadable(l->env->store) ||
@@ -57,7 +66,7 @@ static int read_slots(const struct log *l, const char *path, uint8_t *image)
             rc = 0;
         }
     }
-    // After a kill the newer slot may be in the page cache alone, and segments are removed on its word (S4).
+    // After a kill the newer slot may be in the page cache alone, and segments will be removed because of it. So it is synced (S4).
     if (rc >= 0 && !SL_CANARY(TIER_FILE_UNSYNCED))
         rc = fio_fsync(f, true);
     if (f >= 0)
@@ -134,7 +143,8 @@ static int write_slot(struct log *l, struct tier_file next)
     return 0;
 }
 
-// If the newer slot decays, the older one counts. It must not have a log start above the true one: objects below that are deleted.
+// If the newer slot is damaged later, the older slot counts. That one must not give a log start above the true one, because objects below
+// the log start are deleted. So a change that lowers the start, or first allows remote records, is written to both slots.
 int tier_state_write(struct log *l, struct tier_file next)
 {
     const struct tier_file was = l->tier->file;
