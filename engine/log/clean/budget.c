@@ -1,4 +1,10 @@
-// This file lends the memory and the rate of compaction to the shards that are compacting. See budget.h.
+// Divides the memory for compaction's key maps among the shards, and counts the *passes* (compactions of one log) that share its I/O
+// rate. budget.h has the proportions.
+//
+// A pass whose map fits its shard's *reserve* begins at once. A larger one borrows the difference, and waits in a first-come queue until
+// it is first and enough memory is free. Nothing here blocks: the compactor polls cleaner_budget_turn. If those that it waits for make no
+// progress for STALL_NS, as on a frozen disk, it gets CLEANER_STALLED and can go on with its reserve. One mutex protects the shared
+// state.
 #include "engine/log/clean/budget.h"
 
 static const uint64_t STALL_NS = UINT64_C(60) * 1000 * 1000 * 1000;
@@ -35,7 +41,8 @@ static bool is_first(const struct cleaner_budget *b, const struct cleaner_share 
     return list_first(&b->queue) == &s->node;
 }
 
-// The total may have been lowered below what it asked for. It then asks again, for less.
+// The first in the queue is always ready while nothing is lent, because the total may have been lowered below what it asked for. It then
+// asks again, for less.
 static bool is_ready(const struct cleaner_budget *b, const struct cleaner_share *s, uint64_t total)
 {
     return is_first(b, s) && (!b->lent || b->lent + s->wanted <= lendable(b, total));
@@ -48,6 +55,7 @@ static void dequeue(struct cleaner_share *s)
     s->queued = false;
 }
 
+// Queues the share unless it is queued, and grants the loan if its turn has come. The caller holds the lock.
 static bool borrow(struct cleaner_budget *b, struct cleaner_share *s, uint64_t total, uint64_t bytes,
                    uint64_t now)
 {

@@ -1,4 +1,12 @@
-// This file reads a finished segment for compaction, a window at a time, and checks its batches.
+// Reads a closed segment for compaction, in a fiber, and validates its batches (engine/log/check.h). The structs are in
+// compact_private.h.
+//
+// The file is read through a *window*, the compactor's input buffer, which grows if a batch is larger. Each compact_read fills the
+// compactor's *job* with the whole batches in the window. The job's items point into the buffer, so the window moves only while the job
+// is empty. Reads wait for the I/O scheduler, and count against the cleaner's rate limit.
+//
+// A read error, a short file or a bad batch gives -EBADMSG, and the segment is reported for a check and repair. A segment whose last
+// records are known to be missing gives -EBADMSG at its end.
 #include "engine/log/clean/compact_private.h"
 
 #include "engine/base/vec.h"
@@ -8,12 +16,14 @@
 
 enum { ITEMS_MAX = 1024 }; // bounds the job's memory, and the reactor's work for it in one turn
 
+// Returns whether the window holds the first `need` bytes of the next batch.
 static bool has(const struct compact_reader *rd, uint32_t need)
 {
     return rd->check.pos + need <= rd->pos + rd->len;
 }
 
-// Makes the window begin with the block of the next batch, and keeps what it has read from there on.
+// Makes the window begin with the block of the next batch, and keeps what was read from there on. The buffer grows to `bytes` if it is
+// smaller.
 static int shift_window(struct compact_reader *rd, uint32_t bytes)
 {
     struct compactor *c = rd->c;
@@ -34,7 +44,7 @@ static int shift_window(struct compact_reader *rd, uint32_t bytes)
     return 0;
 }
 
-// Brings `need` bytes of the next batch into the window, and if it is large, the header after it.
+// Brings `need` bytes of the next batch into the window. The read also covers the following header, even if the batch is large.
 static int load(struct compact_reader *rd, uint32_t need)
 {
     struct segment *s = rd->s;
@@ -62,7 +72,8 @@ static int load(struct compact_reader *rd, uint32_t need)
     return has(rd, need) ? 0 : segment_read_result(s, rd->check.pos, -EBADMSG);
 }
 
-// 1: the job has one more item. 0: the next batch needs another window, which would move those that it has.
+// Validates the next batch, and adds it to the job. Returns 1 if it did; 0 if the batch needs another window, which would move the job's
+// earlier batches; or -errno.
 static int take_batch(struct compact_reader *rd)
 {
     struct compact_job *j = &rd->c->job;

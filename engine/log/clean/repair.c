@@ -1,4 +1,16 @@
-// See repair.h.
+// Writes a damaged segment anew, with other replicas' copies of its damaged batches (repair.h). log_repair runs in a fiber:
+// 1. If the segment is active, it is rolled and synced first.
+// 2. If offsets may be given up, a first pass that writes nothing works out which transaction markers they held (repair_markers.c).
+// 3. copy_segment walks the old file (repair_check.c). It copies each valid batch, and fetches each damaged range (repair_fetch.c).
+// 4. The new file replaces the old one, as in compaction (compact_swap.c).
+//
+// Offsets that no replica supplies are a *hole*, which pass_hole handles in one of three ways:
+// - The operator has given them up (sluice.damage.give.up), or they are a gap that was accepted as lost. They get *fillers*, batches that
+//   take up offsets without user records (engine/batch/filler.h).
+// - They have diverged from the leader's log. They get fillers with a wrong CRC, and so stay damaged until a truncation removes them.
+// - Otherwise the damaged bytes are carried over, and the result is REPAIRED_PARTLY.
+//
+// If no damaged range could be mended, or any step before 4 fails, the new file is dropped and the old one stays.
 #include "engine/log/clean/repair_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -8,7 +20,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FILLER_SPAN = 1 << 16 }; // offsets; each is looked up, within one turn
+// The most offsets of one filler. The leader epoch of each is looked up without yielding.
+enum { FILLER_SPAN = 1 << 16 };
 
 static bool is_given_up(const struct log *l, int64_t from, int64_t upto)
 {
@@ -16,6 +29,7 @@ static bool is_given_up(const struct log *l, int64_t from, int64_t upto)
     return g->partition == l->partition && g->from <= from && upto <= g->upto;
 }
 
+// Returns whether `r` is the missing end of the segment, and it is settled that no replica has those records.
 static bool is_accepted_gap(const struct segment *s, const struct damaged_range *r)
 {
     return s->damage.gap_accepted && r->position == s->size;
@@ -30,7 +44,7 @@ bool log_can_repair_alone(const struct segment *s, bool gives_up)
         int64_t from = SL_MAX(r->from, l->log_start);
         bool in_memory = r->position < r->end && r->position >= SL_MAX(s->mem_start, s->damage.unchecked);
         if (gives_up && !s->damage.epochs_only &&
-            is_given_up(l, from, r->upto)) // else it has all its records
+            is_given_up(l, from, r->upto)) // with epochs_only no record is lost
             return true;
         all &= from >= r->upto || in_memory || is_accepted_gap(s, r);
     }
@@ -65,8 +79,9 @@ static int keep_aborts(struct repair *x, int64_t from, int64_t upto)
 }
 
 // ---- fillers ------------------------------------------------------------------------------------------------------------------
-// Fillers leave no gap, which would look like missing records. One lies within a leader epoch. Markers are made anew, or else their
-// producers' next ones would decide their transactions.
+// Writes one filler, which begins at the first needed offset and ends at `upto` at the latest. Without fillers there would be a gap,
+// which would look like missing records. A filler lies within one leader epoch. Lost transaction markers are made anew, or else their
+// producers' next markers would decide those transactions. Unless `valid`, the filler gets a wrong CRC.
 static int fill_one(struct repair *x, int64_t upto, bool valid)
 {
     struct log *l = x->w.l;
@@ -109,7 +124,8 @@ static bool had_common_damage(const struct repair *x)
 }
 
 // ---- holes: offsets that no replica supplies ----------------------------------------------------------------------------------
-// It has no bytes if this replica's headers do not show where they end.
+// Returns the hole from the first needed offset to `upto`, with its bytes in the old file. The hole has no bytes if this replica's
+// headers do not show where they end.
 static struct damaged_range hole_until(struct repair *x, int64_t upto)
 {
     uint32_t pos = SL_MIN(x->w.pos, x->range.end);
@@ -123,7 +139,8 @@ static struct damaged_range hole_until(struct repair *x, int64_t upto)
     return hole;
 }
 
-// Whether the hole's bytes are all that is left of its offsets, and show the damage. Copies may have other sizes than the batches had.
+// Returns whether the hole's bytes in the old file are all that is left of its offsets, and would still show the damage in the new file.
+// The hole's position may be wrong, because the copies before it may have other sizes than this replica's batches had.
 static bool has_own_bytes(struct repair *x, const struct damaged_range *hole)
 {
     struct batch_info b;
@@ -141,7 +158,8 @@ static bool is_last_damage(const struct repair *x, const struct damaged_range *h
     return d->ranges_n && d->ranges[d->ranges_n - 1].upto <= hole->upto;
 }
 
-// Carries the damaged bytes over: valid batches may hide among them. If they cannot be read, the old file stays, since that may pass.
+// Carries the damaged bytes over, since valid batches may hide among them. Returns -ENODATA, so that the old file stays, if a new file
+// would mend nothing, or if the bytes cannot be located or read: a read error may pass.
 static int keep(struct repair *x, const struct damaged_range *hole)
 {
     struct segment *s = x->out.s;
@@ -158,10 +176,13 @@ static int keep(struct repair *x, const struct damaged_range *hole)
         rc = damage_walk_load(&x->w, pos, n, &p);
         rc = rc ? rc : compact_out_put_bytes(&x->out, p, n);
     }
-    s->index.tables.bytes_since = s->log->cfg.index_interval_bytes + 1; // no header leads to the next batch
+    // Forces an index entry for the next batch, because no valid header leads to it.
+    s->index.tables.bytes_since = s->log->cfg.index_interval_bytes + 1;
     return rc == -EBADMSG ? -ENODATA : rc;
 }
 
+// Returns whether the hole is given up now, and counts it if so. The operator's setting must cover it, every replica must lack it, and
+// the outcome of each transaction that may have ended there must be known.
 static bool gives_up(struct repair *x, const struct damaged_range *hole)
 {
     if (!x->plan || !is_given_up(x->w.l, hole->from, hole->upto) || !repair_decides_loss(x) ||
@@ -175,7 +196,8 @@ static bool gives_up(struct repair *x, const struct damaged_range *hole)
     return true;
 }
 
-// Missing records that no replica has need the operator only if a transaction may have ended among them.
+// Returns whether the hole is an accepted gap that gets fillers. Missing records that no replica has need the operator only if a
+// transaction may have ended among them.
 static bool fills_gap(struct repair *x, const struct damaged_range *hole)
 {
     struct segment_damage *d = &x->w.s->damage;
@@ -183,22 +205,23 @@ static bool fills_gap(struct repair *x, const struct damaged_range *hole)
         return false;
     if (marker_plan_needs_outcome(x->plan, hole->from, hole->upto)) {
         d->gap_accepted = false;
-        d->partly_held = true; // a transaction is, so the gap is not accepted again
+        d->partly_held = true; // part of a transaction is held, so the gap is not accepted again
     }
     return d->gap_accepted;
 }
 
+// Handles the hole at the first needed offset, and moves the walk past it.
 static int pass_hole(struct repair *x)
 {
     bool diverged = repair_rest_has_diverged(x);
     struct damaged_range hole = hole_until(x, diverged ? x->range.upto : repair_hole_end(x));
     int rc = 0;
-    if (hole.from >= hole.upto) // the log start has passed it
+    if (hole.from >= hole.upto) // the log start has passed the hole
         return 0;
     if (x->planning) {
         rc = marker_plan_add_hole(x->plan, &x->w, &hole);
     } else if (diverged) {
-        // They stay damaged: a replica that has them may be elected before the truncation, and commit them.
+        // These offsets stay damaged: a replica that has them may be elected before the truncation, and commit them.
         x->mended |= had_common_damage(x);
         x->diverged = true;
         rc = fill(x, hole.upto, false);
@@ -217,6 +240,7 @@ static int pass_hole(struct repair *x)
 }
 
 // ---- the new segment ----------------------------------------------------------------------------------------------------------
+// Fills x->range with copies, and with whatever pass_hole writes where there are none.
 static int replace_range(struct repair *x)
 {
     int rc = 0;
@@ -234,6 +258,8 @@ static int replace_range(struct repair *x)
     return 0;
 }
 
+// One pass over the old segment. Returns 0 or -errno. If no damage was mended, that is -ENODATA for lack of copies, or -ESTALE because
+// the damaged records have diverged.
 static int copy_segment(struct repair *x)
 {
     int rc = 0;
@@ -270,7 +296,8 @@ static int plan_markers(struct repair *x, struct segment *s)
     return rc ? rc : marker_plan_finish(x->plan);
 }
 
-// An empty segment, which lacks all its records.
+// Inserts an empty segment at `base`, for missing records that did not fit in the repaired one. It is flagged as damaged, so that a later
+// repair fills it.
 static int insert_segment(struct log *l, int64_t base)
 {
     char path[SL_PATH_BYTES];
@@ -302,7 +329,7 @@ static int insert_segment(struct log *l, int64_t base)
     return rc;
 }
 
-// Only a finished segment can be swapped.
+// Rolls, writes and syncs the segment if need be, because only a finished segment can be replaced.
 static int finish(struct log *l, struct segment *s)
 {
     int rc = s == log_active(l) ? log_roll(l) : 0;
@@ -340,7 +367,8 @@ static int write_replacement(struct repair *x, struct segment *s, struct compact
     return rc ? rc : compact_out_finish(&x->out);
 }
 
-// Durably, for a restart before log_restore_aborts.
+// Notes whether the log has abort markers that its transaction index may lack. The note is durable, in case of a restart before
+// log_restore_aborts.
 static int set_aborts_unread(struct log *l, bool unread)
 {
     fiber_lock(&l->io_lock);
@@ -404,13 +432,13 @@ static int repair_locked(struct log *l, int64_t base, struct compactor *c, struc
         compact_out_drop(&x.out);
         return rc;
     }
-    if (l->visible.seg == s) // positions may change; this one is looked up again
+    if (l->visible.seg == s) // byte positions may change, so the high watermark's is looked up again
         l->visible = (struct log_mark){.offset = l->visible.offset};
     x.out.s->damage.gap_accepted = !x.kept_gap && (s->damage.lacks_end || s->damage.gap_accepted);
     x.out.s->damage.lacks_end = x.kept_gap;
     x.out.s->damage.suspect = x.diverged || x.kept;
     x.out.s->damage.cause = x.kept ? s->damage.cause : NULL;
-    // The copies may be less compacted.
+    // The copies may be less compacted, so compaction has to visit this segment again.
     log_lower_first_dirty(l, SL_CANARY(REPAIR_KEEPS_DIRTY) ? INT64_MAX : base);
     rc = compact_swap(&x.out);
     if (rc)

@@ -1,4 +1,15 @@
-// This file finds out which bytes and offsets of a segment are damaged. See repair.h and repair_private.h.
+// Finds out which bytes and offsets of a segment are damaged. log_check_segment records them in segment.damage, and the repair uses the
+// same *walk* to copy the valid batches (repair_private.h). Everything runs in a fiber, and no file is changed except an index that is
+// rebuilt.
+//
+// The walk checks each batch's header, offsets, CRC and leader epoch. After a bad batch its length cannot be trusted, so find_end has to
+// find where valid batches resume:
+// 1. `step` tries the bad batch's length, and then the entries of the offset index, until a valid batch's offset is confirmed.
+// 2. The index is sparse, so `narrow` looks for an earlier valid batch: by what is left of the damaged headers, or else byte by byte.
+// If no valid batch is found, the damaged range extends to the end of the segment.
+//
+// Unreadable sectors and a short or missing file count as damage (-EBADMSG), with a cause for the operator. A shutdown, or a truncation,
+// move or deletion that takes the log, ends the walk with -ECANCELED.
 #include "engine/log/clean/repair_private.h"
 
 #include "engine/base/crc32c.h"
@@ -36,6 +47,7 @@ void log_distrust_epochs(struct log *l)
 }
 
 // ---- one batch ----------------------------------------------------------------------------------------------------------------
+// Notes the cause, if this is the walk's first damage. Returns -EBADMSG.
 static int damaged(struct damage_walk *w, const char *cause)
 {
     if (!w->cause)
@@ -89,7 +101,7 @@ int damage_walk_header(struct damage_walk *w, uint32_t pos, struct batch_info *b
     return b->size && b->size <= w->size - pos ? 0 : damaged(w, "bad header");
 }
 
-// Checks all but the leader epoch. 0, with *p valid until the next load; -EBADMSG; another -errno.
+// Checks the batch at `pos`, all but its leader epoch. Returns 0, with the batch at *p until the next load; -EBADMSG; or another -errno.
 static int batch_at(struct damage_walk *w, uint32_t pos, uint8_t **p, struct batch_info *b)
 {
     struct batch_info behind;
@@ -115,8 +127,9 @@ bool damage_walk_finds(struct damage_walk *w, uint32_t pos, int64_t offset)
     return pos < w->size && !batch_at(w, pos, &p, &b) && b.base_offset == offset;
 }
 
-// The batch and the log disagree on its epoch. If its neighbours contradict the batch too, it is corrected in the buffer. Otherwise
-// leader-epoch-checkpoint may be what is wrong, and another replica has to decide: -EBADMSG.
+// Call it when the batch and the log disagree on the batch's leader epoch. If the neighbouring batches contradict the batch too, its
+// epoch is corrected in the buffer. Otherwise leader-epoch-checkpoint may be what is wrong, and another replica has to decide: the result
+// is -EBADMSG.
 static int correct_epoch(struct damage_walk *w, uint8_t **p, struct batch_info *b)
 {
     struct batch_info behind;
@@ -139,7 +152,8 @@ static int correct_epoch(struct damage_walk *w, uint8_t **p, struct batch_info *
 }
 
 // ---- where damage ends --------------------------------------------------------------------------------------------------------
-// Damage may end inside a base offset. So the batch before, the batch after or the index has to confirm it.
+// Returns whether the base offset of the valid batch `b` can be trusted. Damage may end inside that field, which the CRC does not cover.
+// So the batch before, the batch after or the index has to confirm it.
 static bool is_confirmed(struct damage_walk *w, const struct batch_info *before, uint32_t pos,
                          const struct batch_info *b)
 {
@@ -153,8 +167,8 @@ static bool is_confirmed(struct damage_walk *w, const struct batch_info *before,
     return last + 1 == (damage_walk_header(w, pos + b->size, &behind) ? w->end : behind.base_offset);
 }
 
-// Moves *pos to the next valid batch, by a length or else by the index.
-// 1: it is confirmed; 0: it is not; -ENOENT: there is none; another -errno.
+// Moves *pos to the next valid batch, by the length in the header at *pos or else by the index. Returns 1 if that batch's offset is
+// confirmed, 0 if it is not, -ENOENT if there is no such batch, or another -errno.
 static int step(struct damage_walk *w, uint32_t *pos, struct batch_info *b)
 {
     struct batch_info before;
@@ -174,7 +188,8 @@ static int step(struct damage_walk *w, uint32_t *pos, struct batch_info *b)
     return rc ? rc : is_confirmed(w, NULL, *pos, b);
 }
 
-// The size of the range's first batch, whose length is damaged: where its CRC matches, and offset `next` may begin. 0: nowhere.
+// Finds the size of the range's first batch, whose length field is damaged. Returns the first size at which the batch's CRC matches and a
+// batch with the offset `next` may begin, or 0 if there is none.
 static uint32_t size_by_crc(struct damage_walk *w, const struct damaged_range *r, int64_t next)
 {
     uint8_t *p = NULL;
@@ -183,7 +198,7 @@ static uint32_t size_by_crc(struct damage_walk *w, const struct damaged_range *r
     if (damage_walk_load(w, pos, n, &p))
         return 0;
     for (uint32_t at = BATCH_HEADER_SIZE; at + BATCH_HEADER_SIZE <= n; at++) {
-        int64_t offset = batch_base_offset(p + at); // 0: that header may be erased
+        int64_t offset = batch_base_offset(p + at); // 0 may be an erased header
         if (offset && offset != next && batch_magic(p + at) != BATCH_MAGIC_V2)
             continue;
         crc = crc32c(crc, p + summed, at - summed);
@@ -194,7 +209,7 @@ static uint32_t size_by_crc(struct damage_walk *w, const struct damaged_range *r
     return crc32c(crc, p + summed, n - summed) == batch_crc(p) ? n : 0;
 }
 
-// The base offset at `pos`, or where the range ends there; -1: no header fits there.
+// Returns the base offset in the header at `pos`; r->upto if the range ends at `pos`; or -1 if no header fits or can be read there.
 static int64_t offset_at(struct damage_walk *w, const struct damaged_range *r, uint64_t pos, bool *has_magic)
 {
     uint8_t *p = NULL;
@@ -204,6 +219,7 @@ static int64_t offset_at(struct damage_walk *w, const struct damaged_range *r, u
     return batch_base_offset(p);
 }
 
+// Returns whether the header at `pos` is all zeros or unreadable.
 static bool is_erased(struct damage_walk *w, uint32_t pos)
 {
     static const uint8_t ZEROS[BATCH_HEADER_SIZE];
@@ -212,7 +228,8 @@ static bool is_erased(struct damage_walk *w, uint32_t pos)
     return rc ? rc == -EBADMSG : !memcmp(p, ZEROS, sizeof(ZEROS));
 }
 
-// A header says twice how many offsets its batch has, and its length and its CRC both say where it ends.
+// A partly damaged header can still be used, because it is redundant: both the last offset delta and the record count say how many
+// offsets the batch has, and both its length and its CRC say where it ends.
 bool damage_walk_skip(struct damage_walk *w, struct damaged_range *r)
 {
     uint8_t *p = NULL;
@@ -238,7 +255,8 @@ bool damage_walk_skip(struct damage_walk *w, struct damaged_range *r)
     return true;
 }
 
-// Follows the headers of `rest`. Whether they lead to its last byte and offset, to an erased header, or further than any record reaches.
+// Follows the headers of `rest`. Returns whether they lead to its last byte and offset, to an erased header, or further than any record
+// reaches. They are then real batches, and not part of a record's value.
 static bool leads_to_end(struct damage_walk *w, struct damaged_range *rest)
 {
     uint64_t far = rest->position + SL_MAX((uint64_t)w->l->cfg.max_message_bytes, UINT64_C(1) << 20);
@@ -256,7 +274,8 @@ static bool leads_to_end(struct damage_walk *w, struct damaged_range *rest)
     return rest->position < rest->end || (rest->position == rest->end && (rest->from == rest->upto || gaps));
 }
 
-// Searches the bytes. A record's value may hold batches too, but the rest of its record follows them, so they do not lead to the end.
+// Searches the range byte by byte for a valid batch, and ends the range there. A record's value may hold batches too, but the rest of
+// that record follows them, so they fail leads_to_end.
 static int search_end(struct damage_walk *w, struct damaged_range *r)
 {
     uint32_t end = (uint32_t)SL_MIN((uint64_t)r->end, w->file_bytes);
@@ -285,7 +304,7 @@ static int search_end(struct damage_walk *w, struct damaged_range *r)
     return 0;
 }
 
-// The index is sparse, so valid batches may lie before the one that it has led to.
+// Shortens the range to its first valid batch. The index is sparse, so valid batches may lie before the one that the index has led to.
 static int narrow(struct damage_walk *w, struct damaged_range *range)
 {
     struct damaged_range rest = *range;
@@ -301,6 +320,7 @@ static int narrow(struct damage_walk *w, struct damaged_range *range)
     return rest.position == rest.end ? 0 : search_end(w, range);
 }
 
+// Sets the end of the damaged range that begins at w->pos. Returns -EBADMSG when it has done so, or another -errno.
 static int find_end(struct damage_walk *w, struct damaged_range *range)
 {
     const struct segment_damage *known = &w->s->damage;
@@ -315,7 +335,7 @@ static int find_end(struct damage_walk *w, struct damaged_range *range)
         range->end = pos;
         range->upto = b.base_offset;
     }
-    // If it was the log's end at an earlier check, only that check knows where the later appends begin.
+    // If the damage reached the log's end at an earlier check, only that check knows where the later appends begin.
     struct damaged_range last = known->ranges_n ? known->ranges[known->ranges_n - 1] : *range;
     if (last.position == w->pos && last.end < range->end && damage_walk_finds(w, last.end, last.upto))
         *range = last;
@@ -324,7 +344,8 @@ static int find_end(struct damage_walk *w, struct damaged_range *range)
 }
 
 // ---- the walk -----------------------------------------------------------------------------------------------------------------
-// Names change under io_lock. A removed file that is still open can be read.
+// Notes a missing or short file as damage. It takes io_lock, under which files are renamed. A removed file that is still open can be
+// read.
 static int check_file(struct damage_walk *w)
 {
     const struct segment *s = w->s;
@@ -375,6 +396,7 @@ int damage_walk_next(struct damage_walk *w, uint8_t **p, struct batch_info *b, s
 }
 
 // ---- the check ----------------------------------------------------------------------------------------------------------------
+// Walks the whole segment, and collects its damaged ranges in `out`. Adjacent ranges are merged.
 static int list_ranges(struct damage_walk *w, struct segment_damage *out)
 {
     struct damaged_range range;
@@ -399,6 +421,7 @@ static int list_ranges(struct damage_walk *w, struct segment_damage *out)
     return 0;
 }
 
+// Checks the segment, which the caller holds, and replaces s->damage. Written bytes are read from the file, even if memory has them.
 static int check_held(struct segment *s)
 {
     struct segment_damage *d = &s->damage, found = {0};
@@ -407,7 +430,7 @@ static int check_held(struct segment *s)
     w.from_file = s->flushed;
     if (!rc)
         rc = list_ranges(&w, &found);
-    if (!rc && !w.cause && d->unindexed) // the read error has passed
+    if (!rc && !w.cause && d->unindexed) // a read error had ended the index early, and has passed
         rc = segment_rebuild_index(s);
     free(w.buf);
     if (rc) {

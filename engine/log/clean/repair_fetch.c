@@ -1,4 +1,13 @@
-// This file takes the copies of a damaged range: from the leader, and what that lacks from any other replica.
+// Fetches copies of a segment's damaged range from other replicas, for the repair (repair.c). The contracts are in repair_private.h.
+//
+// repair_fetch asks for the first offset that is still needed: the leader first, and then each replica that may have it. It takes batches
+// from a response for as long as they have a good CRC, the expected offsets and this log's leader epochs, and repeats that until the
+// range is filled.
+//
+// A replica that lacks an offset says from where on it may have records, and is not asked again below that. One that cannot say yet is
+// asked up to FETCH_TRIES times; one that does not respond is skipped. If the fetch from the leader fails in that way, the repair fails.
+// If nobody supplies the offset, the result is -ENODATA. The last three functions then tell the caller how far this *hole* reaches,
+// whether this replica may give it up, and whether the records have diverged from the leader's.
 #include "engine/log/clean/repair_private.h"
 
 #include <errno.h>
@@ -6,8 +15,9 @@
 // A replica that finds its own copy damaged needs a moment to learn where that ends.
 enum { FETCH_TRIES = 6, FETCH_PAUSE_NS = 200 * 1000 * 1000 };
 
-// Whether a response's batches have as many bytes as are damaged. Then its gaps were this log's too, although the log may
-// no longer know that it, or the one that it copies, was once compacted. Nothing bounds a gap at the end of the segment.
+// Returns whether a response's batches have exactly as many bytes as are damaged. Then the gaps in their offsets were this log's too,
+// although the log may no longer know that it, or the log that it copies, was once compacted. A gap at the end of the segment is not
+// accepted, since no later batch bounds it.
 static bool replaces_all(const struct repair *x, const uint8_t *p, uint32_t n)
 {
     struct batch_info b;
@@ -19,7 +29,8 @@ static bool replaces_all(const struct repair *x, const uint8_t *p, uint32_t n)
     return pos == x->range.end && (next == to || to < x->w.end);
 }
 
-// Missing records may have filled many segments.
+// Returns whether the batch no longer fits in the new segment. That happens only with missing records, which may have filled many
+// segments.
 static bool is_full(const struct repair *x, const struct batch_info *b)
 {
     const struct damage_walk *w = &x->w;
@@ -29,7 +40,8 @@ static bool is_full(const struct repair *x, const struct batch_info *b)
             batch_info_last_offset(b) - w->s->base_offset > INT32_MAX);
 }
 
-// Equal offsets in equal epochs are the same records. A replica that is out of sync may have diverged, so there the epoch must be known.
+// Returns whether the replica's batch belongs to this log's history: equal offsets in equal leader epochs are the same records. A replica
+// that is out of sync may have diverged, so for its batches this log must know the epoch.
 static bool is_of_this_log(const struct repair *x, const struct batch_info *b, const struct repair_replica *r)
 {
     if (r->in_sync || b->leader_epoch == BATCH_NO_LEADER_EPOCH)
@@ -37,7 +49,9 @@ static bool is_of_this_log(const struct repair *x, const struct batch_info *b, c
     return b->leader_epoch == epoch_cache_for_offset(&x->w.l->epochs, batch_info_last_offset(b));
 }
 
-// Takes batches out of one response, as long as they are valid. `r`: its sender; NULL: the leader, which has found no divergence.
+// Adds the batches of one response to the new segment, as long as they are valid. `r` is the sender, or NULL for a follower fetch from
+// the leader, which has found no divergence. A gap of offsets is accepted only if the log was compacted, if the leader too lacks records
+// that are missing here, or if replaces_all holds.
 static int take_batches(struct repair *x, const uint8_t *p, uint32_t n, const struct repair_replica *r)
 {
     struct damage_walk *w = &x->w;
@@ -71,12 +85,14 @@ static int take_batches(struct repair *x, const uint8_t *p, uint32_t n, const st
     return rc;
 }
 
+// Sends a follower fetch to the leader, with the leader epoch of the record before `offset`.
 static int ask(struct repair *x, int64_t offset, const uint8_t **p, uint32_t *n)
 {
     return x->from->fetch(x->from, offset, epoch_cache_for_offset(&x->w.l->epochs, offset - 1), p, n);
 }
 
-// Afterwards the repair has advanced, or the replica lacks the offset, or it has one more failure.
+// Asks one replica for `offset`. Afterwards the repair has advanced, or the replica is known to lack the offset, or it has one more
+// failure.
 static int ask_replica(struct repair *x, struct repair_replica *r, int64_t offset)
 {
     struct repair_copy copy = {0};
@@ -103,14 +119,15 @@ static bool may_have(const struct repair_replica *r, int64_t offset)
            (r->leads || !SL_CANARY(REPAIR_LEADER_ONLY));
 }
 
-// Asks until one supplies `offset`. 0; -ENODATA: none does; -EAGAIN: one cannot say yet; another -errno.
+// Asks the leader and then the replicas, until one supplies `offset`. Returns 0; -ENODATA if none does; -EAGAIN if one cannot say yet; or
+// another -errno.
 static int ask_all(struct repair *x, int64_t offset)
 {
     struct repair_source *from = x->from;
     const uint8_t *p = NULL;
     uint32_t n = 0;
     bool again = false;
-    // The leader takes a follower's fetch for a sign that it has the offset before.
+    // The leader takes a follower fetch as a sign that the follower has the offset before. So none is sent after a hole.
     int rc = from->fetch && !x->after_hole ? ask(x, offset, &p, &n) : 0;
     if (!rc && n)
         rc = take_batches(x, p, n, NULL);
@@ -151,7 +168,8 @@ int64_t repair_hole_end(const struct repair *x)
     return end;
 }
 
-// A damaged leader decides, and the followers copy what it writes, so that all get the same batches.
+// If the leader is damaged too, the leader gives the records up, and the followers copy what it writes. So all replicas get the same
+// batches.
 bool repair_decides_loss(const struct repair *x)
 {
     const struct log *l = x->w.l;
@@ -171,7 +189,8 @@ bool repair_decides_loss(const struct repair *x)
     return true;
 }
 
-// A leader that cannot serve the first is not asked for the next; see ask_all.
+// Fetches the first needed offset and then the next. -ESTALE for either means that the leader's log diverges before it. A leader that
+// cannot serve the first offset is not asked for the next, for the reason in ask_all.
 bool repair_rest_has_diverged(struct repair *x)
 {
     const uint8_t *p = NULL;

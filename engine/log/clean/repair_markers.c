@@ -1,10 +1,17 @@
-// This file works out which transaction markers lay in a segment's holes, the offsets that no replica has.
+// Works out which transaction markers lay in a segment's *holes*, the damaged offsets that no replica has. When those offsets are given
+// up, the repair writes the markers anew; otherwise a producer's next marker would decide the wrong transaction. The contracts are in
+// repair_private.h.
 //
-// The transaction index names every abort marker. So a transaction that it does not list, and that is no longer open, was committed.
-// If no valid marker can have done that, a hole had it: after the producer's batch, and before its next aborted or open transaction
-// began. Any lost offset in that interval gives the same result. The intervals that end first choose first, which serves them all.
+// The transaction index names every abort marker. So a transaction that it does not list, and that is no longer open, was committed. If
+// no valid marker can have done that, a hole had the marker: after the producer's batch, and before its next aborted or open transaction
+// began. Any lost offset in that interval gives the same result.
+// 1. The plan reads all batches and holes between the sound producer snapshots on both sides of the segment.
+// 2. Each abort marker that the index has in a hole is restored at its offset. Each transaction that may have ended in a hole adds a
+//    *wish*, the interval in which its marker must lie.
+// 3. marker_plan_finish gives each wish a free lost offset. The intervals that end first choose first, which serves them all.
 //
-// Without a sound index the operator states the outcome, for every transaction that may have ended in the hole.
+// Without a sound index the operator must state the outcome (in sluice.damage.give.up), for every transaction that may have ended in the
+// hole. Until then the hole is not given up, and an error in the log has the command.
 #include "engine/log/clean/repair_private.h"
 
 #include "engine/base/vec.h"
@@ -14,24 +21,26 @@
 #include <stdlib.h>
 #include <string.h>
 
+// A transactional producer.
 struct writer {
     UT_hash_handle hh;
-    int64_t id;
-    int64_t last;      // of its last batch; -1: a marker has followed
-    int64_t open_from; // of its transaction that is open at the plan's end; or INT64_MAX
-    int16_t epoch;
-    bool has_batch; // `last` does not merely come from a snapshot
+    int64_t id;        // the producer id
+    int64_t last;      // the last offset of its latest batch; -1: no transaction is open after that batch
+    int64_t open_from; // the first offset of its transaction that is open at the plan's end; or INT64_MAX
+    int16_t epoch;     // its producer epoch
+    bool has_batch;    // `last` does not merely come from a snapshot
 };
 
 struct hole {
-    int64_t from, upto;
-    int64_t named;  // the producer in its header, if that looks like a marker's; or -1
-    bool only_data; // its header shows that it had no marker
+    int64_t from, upto; // the lost offsets
+    int64_t named;      // the producer id in the damaged header, if that looks like a marker's; or -1
+    bool only_data;     // the damaged header shows that the hole had no marker
 };
 
+// How certain it is that a transaction ended in a hole, the strongest evidence first.
 enum evidence { MUST_HAVE_ENDED, NAMED_BY_HEADER, MAY_HAVE_ENDED };
 
-// A marker that is wanted in [from, upto).
+// A marker of `writer`, with that producer epoch, that is wanted at an offset in [from, upto).
 struct wish {
     const struct writer *writer;
     int64_t from, upto;
@@ -41,14 +50,14 @@ struct wish {
 
 struct marker_plan {
     struct log *l;
-    struct segment *s;
-    int64_t end; // of the offsets that it looks at
-    bool index_is_sound;
-    struct offset_range give_up; // the setting when it began
-    struct writer *writers;
-    struct hole *holes;
+    struct segment *s;           // the segment that is being repaired
+    int64_t end;                 // the offset up to which the plan reads the log
+    bool index_is_sound;         // the transaction index is known to list every abort marker
+    struct offset_range give_up; // sluice.damage.give.up when the plan began
+    struct writer *writers;      // a hash table by producer id
+    struct hole *holes;          // by offset
     struct wish *wishes;
-    struct lost_marker *markers; // by offset
+    struct lost_marker *markers; // the result, by offset
     uint32_t holes_n, holes_cap, wishes_n, wishes_cap, markers_n, markers_cap;
 };
 
@@ -59,7 +68,7 @@ static struct writer *find_writer(const struct marker_plan *m, int64_t id)
     return w;
 }
 
-// NULL on lack of memory.
+// Finds or adds the producer. Returns NULL if memory is short.
 static struct writer *get_writer(struct marker_plan *m, int64_t id)
 {
     struct writer *w = find_writer(m, id);
@@ -73,11 +82,13 @@ static struct writer *get_writer(struct marker_plan *m, int64_t id)
     return w;
 }
 
+// Returns the index of the first marker at or after `offset`.
 static uint32_t markers_from(const struct marker_plan *m, int64_t offset)
 {
     return SL_LOWER_BOUND(uint32_t, i, m->markers_n, m->markers[i].offset < offset);
 }
 
+// Returns the index of the first hole that ends after `offset`.
 static uint32_t holes_from(const struct marker_plan *m, int64_t offset)
 {
     return SL_LOWER_BOUND(uint32_t, i, m->holes_n, m->holes[i].upto <= offset);
@@ -100,7 +111,8 @@ static bool may_be_joined(const struct marker_plan *m, const struct writer *w, c
     return m->s->damage.lacks_end && t->first_offset <= w->last && t->last_offset >= segment_end_offset(m->s);
 }
 
-// Where the producer's first transaction begins that was not committed, from that of its last batch on.
+// Returns the first offset of the producer's first transaction that is aborted or still open, counting from the transaction of its latest
+// batch. Returns INT64_MAX if there is none.
 static int64_t first_uncommitted(const struct marker_plan *m, const struct writer *w)
 {
     const struct aborted_list *list = &m->l->aborted;
@@ -110,9 +122,10 @@ static int64_t first_uncommitted(const struct marker_plan *m, const struct write
     return w->open_from;
 }
 
-// Judges the holes between the producer's last batch and its `next` one; NULL: there is none.
-static int judge(struct marker_plan *m, const struct writer *w, const struct batch_info *next,
-                 bool next_aborts)
+// Adds a wish if the transaction of the producer's latest batch may have ended in a hole before its batch `next`. `next` is NULL at the
+// plan's end. `next_aborts` says that `next` is an abort marker.
+static int add_wish(struct marker_plan *m, const struct writer *w, const struct batch_info *next,
+                    bool next_aborts)
 {
     if (w->last < 0 || holes_from(m, w->last + 1) == m->holes_n)
         return 0;
@@ -131,7 +144,7 @@ static int judge(struct marker_plan *m, const struct writer *w, const struct bat
             wish.from = h->from;
         }
     }
-    // A later commit marker serves as well as its own.
+    // A transaction that only may have ended needs no marker if the index is sound: a later commit marker serves as well.
     if (wish.from >= wish.upto || (!ended && m->index_is_sound && wish.evidence == MAY_HAVE_ENDED))
         return 0;
     if (!VEC_ROOM(m->wishes, m->wishes_n, m->wishes_cap))
@@ -150,7 +163,7 @@ int marker_plan_add_batch(struct marker_plan *m, const uint8_t *p, const struct 
     struct writer *w = transactional ? get_writer(m, b->producer_id) : find_writer(m, b->producer_id);
     if (!w)
         return transactional ? -ENOMEM : 0;
-    int rc = judge(m, w, b, control && record_control_of(p, b) == RECORD_CONTROL_ABORT);
+    int rc = add_wish(m, w, b, control && record_control_of(p, b) == RECORD_CONTROL_ABORT);
     w->last = transactional && !control ? batch_info_last_offset(b) : -1;
     w->epoch = b->producer_epoch;
     w->has_batch = true;
@@ -181,6 +194,8 @@ int marker_plan_add_hole(struct marker_plan *m, struct damage_walk *w, const str
 }
 
 // ---- the log around the segment -----------------------------------------------------------------------------------------------
+// Feeds the batches of a neighbouring segment to the plan. A damaged range there counts as a hole, and that segment is reported for a
+// check.
 static int add_segment(struct marker_plan *m, struct segment *s)
 {
     struct damage_walk w;
@@ -221,7 +236,7 @@ static bool is_unusable(int snapshot_result)
     return snapshot_result == -ENOENT || snapshot_result == -EBADMSG;
 }
 
-// The plan ends at the next valid producer snapshot, or with the log.
+// Sets m->end to the next valid producer snapshot, or to the log's end, and notes which transactions are open there.
 static int find_end(struct marker_plan *m, struct producer_state *snapshot)
 {
     int rc = -ENOENT;
@@ -243,7 +258,8 @@ static int find_end(struct marker_plan *m, struct producer_state *snapshot)
     return 0;
 }
 
-// Of the batches before `offset` it only matters which open transactions compaction has left any.
+// Starts the plan at `offset`, with the open transactions of `snapshot`. The earlier batches are read only in a compacted log, to learn
+// which of those transactions still have a batch.
 static int begin_at(struct marker_plan *m, const struct producer_state *snapshot, int64_t offset)
 {
     int rc =
@@ -263,7 +279,8 @@ static int begin_at(struct marker_plan *m, const struct producer_state *snapshot
     return rc;
 }
 
-// It begins at the last valid snapshot, or with the log. So the plans of two segments cover the same holes, or none in common.
+// Begins the plan at the last valid snapshot, or at the log's beginning, and reads from there up to the segment. So the plans of two
+// segments cover the same holes, or have none in common.
 static int find_beginning(struct marker_plan *m, struct producer_state *snapshot)
 {
     struct segment *s = m->s;
@@ -298,6 +315,7 @@ int marker_plan_begin(struct marker_plan **out, struct segment *s)
 }
 
 // ---- the plan -----------------------------------------------------------------------------------------------------------------
+// Orders wishes by the strength of their evidence, and then by the end of their interval.
 static int by_urgency(const void *a, const void *b)
 {
     const struct wish *x = a, *y = b;
@@ -331,7 +349,7 @@ int marker_plan_finish(struct marker_plan *m)
     bool commit = m->index_is_sound || m->give_up.outcome == OUTCOME_COMMIT;
     int rc = add_segments(m, log_segment_behind(m->l, m->s->base_offset), m->end);
     for (const struct writer *w = m->writers; w && !rc; w = w->hh.next)
-        rc = judge(m, w, NULL, false);
+        rc = add_wish(m, w, NULL, false);
     if (rc || !m->wishes_n || !knows_outcome(m) || SL_CANARY(COMMIT_NOT_RESTORED))
         return rc;
     qsort(m->wishes, m->wishes_n, sizeof(*m->wishes), by_urgency);

@@ -1,4 +1,13 @@
-// This file has the steps of a truncation; see cut.h.
+// Truncates ("cuts") a follower's log, or empties a log so that it begins at a new offset. The contracts are in cut.h. In a fiber:
+// 1. take_log waits until all appends are durable and no other fiber works on the log, and takes its locks.
+// 2. cut_taken syncs the segments, has cut_plan.c work out the result in a struct cut, and truncates the index files.
+// 3. journal_cut writes the resulting state as one journal entry, and waits until it is durable. From here on there is no way back:
+//    recovery would complete the truncation after a crash (S14).
+// 4. switch_memory changes the log in memory, without suspending.
+// 5. switch_files removes the later segments and snapshots, and shortens the last segment.
+//
+// An error before step 3 leaves the records as they were; -EAGAIN means that the journal had no room in time. In step 5 a shortage of
+// space, memory or descriptors is retried, and any other error takes the log directory offline. So does an I/O error in any step.
 #include "engine/log/cut/cut_private.h"
 #include "engine/base/time_units.h"
 #include "engine/log/format/producer_budget.h"
@@ -14,7 +23,8 @@
 enum { ROOM_WAIT_NS = 200 * 1000 * 1000 };
 
 // ---- alone with the log -----------------------------------------------------------------------------------------------------
-// Work that waits for its turn is forgotten: a seal would write a snapshot of what is cut off.
+// Returns 0 once the log is idle, -EINPROGRESS until then, or the error that ends the wait. Queued background work is cancelled: the
+// sealing of a segment would write a snapshot of records that are about to be removed.
 static int try_quiesce(struct log *l)
 {
     if (l->env->failed || l->env->stopping)
@@ -26,6 +36,7 @@ static int try_quiesce(struct log *l)
     return quiet || SL_CANARY(CUT_IN_FLIGHT) ? 0 : -EINPROGRESS;
 }
 
+// Waits until the log is idle. Then it joins the gate, the count of fibers at work on the log, and takes three of the log's locks.
 static int take_log(struct log *l)
 {
     int rc;
@@ -51,7 +62,7 @@ static void leave_log(struct log *l)
     fiber_unlock(&l->life_lock);
 }
 
-// Before the entry: a start could not tell what the index files say of batches that were cut off from what is true.
+// This comes before the journal entry, because recovery could not distinguish the index entries of removed batches from valid ones.
 static int cut_index_files(struct cut *c)
 {
     return segment_truncate_indexes(c->l->segments[c->keep - 1], c->end, c->last);
@@ -63,6 +74,7 @@ static int64_t high_watermark(const struct cut *c)
     return SL_MAX(SL_MIN(c->l->visible.offset, c->end), SL_MAX(c->start, c->log_start));
 }
 
+// Returns whether the resulting log has records that are only in the remote store.
 static bool has_remote(const struct cut *c)
 {
     return c->log_start < c->start;
@@ -87,7 +99,7 @@ static int encode(const struct cut *c, struct sbuf *out)
     return log_encode_state(c->l, &state, ckpt_part_encode, out);
 }
 
-// Not for long: the checkpoint that would make room may be waiting for this log.
+// Waits only briefly, because the checkpoint that would make room in the journal may be waiting for this log.
 static int wait_for_room(struct log *l, size_t bytes)
 {
     if (bytes > journal_most_bytes())
@@ -110,7 +122,8 @@ static int journal_cut(const struct cut *c)
         e.bytes = (uint32_t)part.len;
         e.base_offset = c->start;
         e.last_offset = c->end;
-        list_remove(&l->confirm_node); // or another log's append would confirm what is cut off
+        // Otherwise another log's append would declare direct writes of this log synced that are now removed.
+        list_remove(&l->confirm_node);
         l->last_sequence = journal_add(l->env->journal, &e, &(struct iovec){part.data, part.len}, 1);
     }
     sbuf_free(&part);
@@ -118,6 +131,7 @@ static int journal_cut(const struct cut *c)
 }
 
 // ---- memory -----------------------------------------------------------------------------------------------------------------
+// Gives the new last segment what still holds of the segment `old`, whose file it takes over.
 static void take_over(struct segment *s, const struct segment *old)
 {
     s->allocated = old->allocated;
@@ -132,7 +146,8 @@ static void take_over(struct segment *s, const struct segment *old)
         s->synced = old->synced;
 }
 
-// No suspension. The segments that leave stay in the log's array, behind its end; returns the one that is replaced, or NULL.
+// Makes the log in memory what `c` describes, without suspending. The removed segments stay in the log's array, beyond segments_n, for
+// switch_files. Returns the segment that c->last replaces, or NULL.
 static struct segment *switch_memory(struct cut *c)
 {
     struct log *l = c->l;
@@ -147,7 +162,7 @@ static struct segment *switch_memory(struct cut *c)
     l->noted = l->visible.offset;
     l->appended = l->durable = (struct log_mark){.offset = c->end, .seg = s, .pos = s ? s->size : 0};
     arrivals_truncate(&l->arrivals, s ? c->end : 0);
-    if (!s) // it may begin after remote records that it has never seen
+    if (!s) // the log may begin after remote records that it has never seen
         l->arrivals.last_ms = (int64_t)(reactor_now(l->env->r) / MS);
     l->hint = (struct log_mark){0};
     cached_forget(l);
@@ -156,14 +171,14 @@ static struct segment *switch_memory(struct cut *c)
     l->confirmed = l->direct_end = 0;
     l->ahead.asked_for = -1;
     if (!SL_CANARY(CUT_NO_PREFIX))
-        l->touched = 0; // the next append logs the head of its block (S5)
+        l->touched = 0; // the next append journals the earlier bytes of its block too (S5)
     stream_drop_all(l);
     struct epoch_cache before = l->epochs;
     l->epochs = *c->epochs;
     *c->epochs = before;
     if (l->tier) {
         l->tier->cuts++;
-        if (l->tier->unknown && !store_is_tiered(l->env->store)) // it was only assumed
+        if (l->tier->unknown && !store_is_tiered(l->env->store)) // remote records were only assumed
             l->tier->file.remote = has_remote(c);
         l->tier->unknown &= has_remote(c) && c->epochs == &l->epochs;
         if (!SL_CANARY(TIER_CUT_KEEPS_START))
@@ -183,7 +198,8 @@ static struct segment *switch_memory(struct cut *c)
 }
 
 // ---- files ------------------------------------------------------------------------------------------------------------------
-// At a block's end: inside one the file system would write that block again, of which the journal has no copy (S5).
+// Truncates the file at the end of its last block. Inside a block, the file system would write that block again, and the journal has no
+// copy with which to repair a torn write (S5).
 static int shorten(struct segment *s)
 {
     uint32_t length = SL_ALIGN_UP(s->size, (uint32_t)IO_BLOCK);
@@ -197,7 +213,8 @@ static int shorten(struct segment *s)
     return fio_fsync(s->file, false);
 }
 
-// May be done again after a failure. *left: segments in the log's array, those that left it and still have files among them.
+// Makes the files match the log in memory. It can be repeated after a failure. *left is the number of segments in the log's array,
+// including the removed ones that still have files.
 static int switch_files(struct cut *c, uint32_t *left)
 {
     struct log *l = c->l;
@@ -217,7 +234,7 @@ static int switch_files(struct cut *c, uint32_t *left)
     return rc ? rc : fio_sync_dir(l->dir);
 }
 
-// There is no way back, and no append before it is done: a shortage is waited for.
+// The truncation cannot be undone, and no append may come before its files are right. So a shortage is waited out.
 static int switch_files_surely(struct cut *c, uint32_t left)
 {
     struct log *l = c->l;
@@ -234,7 +251,8 @@ static int switch_files_surely(struct cut *c, uint32_t left)
 }
 
 // ---- all of it --------------------------------------------------------------------------------------------------------------
-// It may read a whole segment. A checkpoint that waited so long would leave the journal without room, for this log's entry too.
+// Planning may read a whole segment, so it runs without io_lock. A checkpoint that waited so long for the lock would leave the journal
+// without room, also for this log's entry.
 static int plan(struct cut *c, int64_t offset)
 {
     if (SL_CANARY(CUT_IN_FLIGHT))
@@ -245,8 +263,8 @@ static int plan(struct cut *c, int64_t offset)
     return rc;
 }
 
-// The entry and sluice.tier are not one write. A log start that is too low loses nothing, so the file has the lower of the two until
-// the entry is durable (T5).
+// For a tiered log. The journal entry and the file sluice.tier are two writes. A log start that is too low loses nothing, so the file has
+// the lower of the old and the new start until the entry is durable (T5).
 static int lower_log_start(const struct cut *c)
 {
     const struct tier_state *t = c->l->tier;
@@ -258,6 +276,7 @@ static int lower_log_start(const struct cut *c)
     return differs ? tier_state_write(c->l, next) : 0;
 }
 
+// Steps 2 to 5. With `anew` the log is emptied, which needs no plan.
 static int cut_taken(struct cut *c, int64_t offset, bool anew)
 {
     struct log *l = c->l;
@@ -285,11 +304,11 @@ static int cut_taken(struct cut *c, int64_t offset, bool anew)
     rc = switch_files_surely(c, had);
     trash_refuse_reads(&l->home);
     if (!rc && l->tier && !c->keep && !l->tier->unknown)
-        (void)tier_state_write(l, l->tier->file); // else the leader reports the log start again after a crash
+        (void)tier_state_write(l, l->tier->file); // if this is lost, the leader reports the log start again
     return rc;
 }
 
-// `h`: NULL, unless it begins anew behind remote records.
+// `h` is NULL, unless the log begins anew after records in the remote store.
 static int cut(struct log *l, int64_t offset, bool anew, struct log_history *h)
 {
     struct cut c = {.l = l, .start = offset, .end = offset, .log_start = offset, .epochs = &l->epochs};

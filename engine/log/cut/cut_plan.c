@@ -1,4 +1,11 @@
-// The plan says where a log will end after truncation, and what its producer state is there.
+// Works out the result of a truncation ("cut") in a struct cut, without changing the log; cut.c then applies it. In a fiber:
+// 1. find_end finds the last batch that lies wholly below the offset. The offset index leads near it, and headers are read from there.
+// 2. find_producers computes the producer state at the new end. Usually the present state can be rewound. If a transaction marker is
+//    removed, or the state does not reach back far enough, the batches are replayed from the newest sound snapshot.
+// 3. If no local record stays, plan_empty decides where the empty log begins.
+//
+// A damaged snapshot is skipped for an older one, and damage among the removed batches only forces the replay. Other errors fail the
+// plan, and a shutdown gives -ECANCELED. log_ensure_snapshot uses the same replay to rebuild a missing snapshot file.
 #include "engine/log/compacted_txns.h"
 #include "engine/log/cut/cut_private.h"
 #include "engine/log/format/producer_budget.h"
@@ -6,7 +13,7 @@
 #include <errno.h>
 #include <stdlib.h>
 
-// Non-zero ends the walk: negative with that error.
+// Called for each batch of a walk. Returns 0 to go on, 1 to end the walk, or -errno to fail it.
 typedef int (*batch_fn)(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b);
 
 static int walk_segment(struct cut *c, struct segment *s, int64_t from, batch_fn fn)
@@ -29,7 +36,7 @@ static int walk_segment(struct cut *c, struct segment *s, int64_t from, batch_fn
     return rc == -ENOENT ? 0 : rc;
 }
 
-// Over the batches from the one with offset `from` on.
+// Calls `fn` for each batch of the log from the offset `from` on. Returns 0 at the log's end, or else the result that ended the walk.
 static int walk(struct cut *c, int64_t from, batch_fn fn)
 {
     uint32_t i = 0;
@@ -41,7 +48,8 @@ static int walk(struct cut *c, int64_t from, batch_fn fn)
 }
 
 // ---- the end ------------------------------------------------------------------------------------------------------------------
-// While this goes on c->end is the offset that was asked for, and the producers' end what has stayed so far.
+// Adds a batch that stays to c->last. During this walk c->end is still the offset that was asked for, and c->producers.end_offset is the
+// end of the batches that stay so far.
 static int keep_batch(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b)
 {
     int64_t last = batch_info_last_offset(b);
@@ -53,7 +61,7 @@ static int keep_batch(struct cut *c, struct segment *s, uint32_t pos, const stru
         c->last->max_timestamp = b->max_timestamp;
         c->last->max_timestamp_offset = last;
     }
-    return last + 1 == c->end; // what is cut off is not read, because it may be damaged
+    return last + 1 == c->end; // the first removed batch is not read, because it may be damaged
 }
 
 static int keep_from(struct cut *c, struct segment *s, int64_t from)
@@ -62,7 +70,8 @@ static int keep_from(struct cut *c, struct segment *s, int64_t from)
     return SL_MIN(rc, 0);
 }
 
-// The time index knows the newest time up to each entry of the offset index: only what lies behind the last one is read.
+// Makes c->last the part of `s` that stays, and lowers c->end to the end of its last batch. Only the batches after the nearest entry of
+// the offset index are read, because the time index has the newest timestamp up to that entry.
 static int find_end(struct cut *c, struct segment *s)
 {
     c->last = segment_new(&c->l->home, s->base_offset);
@@ -75,7 +84,7 @@ static int find_end(struct cut *c, struct segment *s)
     int rc = segment_index_find(s, c->end - 1, &near);
     if (!rc && c->end > s->base_offset)
         rc = keep_from(c, s, near.offset);
-    if (!rc && !c->last->size && c->end > s->base_offset) // or the index was wrong
+    if (!rc && !c->last->size && c->end > s->base_offset) // the index may have been wrong
         rc = keep_from(c, s, s->base_offset);
     c->end = c->producers.end_offset;
     if (!rc)
@@ -94,6 +103,7 @@ static int is_marker(struct cut *c, struct segment *s, uint32_t pos, const struc
     return batch_info_is_control(b);
 }
 
+// Applies a batch below c->end to c->producers. Only a transaction marker is read beyond its header.
 static int apply_batch(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b)
 {
     struct producer_completed done;
@@ -111,13 +121,15 @@ static int apply_batch(struct cut *c, struct segment *s, uint32_t pos, const str
     return rc;
 }
 
+// As apply_batch, but ends the walk before the header at c->end is read, which may be damaged.
 static int apply_up_to_end(struct cut *c, struct segment *s, uint32_t pos, const struct batch_info *b)
 {
     int rc = apply_batch(c, s, pos, b);
     return rc ? rc : batch_info_last_offset(b) + 1 == c->end;
 }
 
-// The newest one that is sound and behind which all batches are still there. *at: its offset.
+// Loads the newest sound snapshot that is not above c->end, and after which the log still has all batches. Sets *at to its offset.
+// Without such a snapshot the state is empty, and *at is the base offset of the first segment.
 static int load_snapshot(struct cut *c, int64_t *at)
 {
     int64_t first = c->l->segments[0]->base_offset;
@@ -141,14 +153,15 @@ static int end_compacted_txns(struct cut *c, int64_t snapshot)
                : 0;
 }
 
-// As a rule a cut takes a few batches that their producers' entries still list. Else up to a segment has to be read.
+// Sets c->producers to the state at c->end. As a rule a truncation removes a few batches that their producers' entries still list, so the
+// state is rewound. Otherwise up to a segment has to be replayed.
 static int find_producers(struct cut *c)
 {
     int64_t from;
     if (SL_CANARY(CUT_KEEPS_PRODUCERS))
         return producer_state_rewind(&c->producers, &c->l->producers, c->l->appended.offset);
     int rc = walk(c, c->end, is_marker);
-    if (rc == -EBADMSG) // a damaged batch may have been one
+    if (rc == -EBADMSG) // a damaged batch may have been a marker
         rc = 1;
     if (rc < 0 || (!rc && !producer_state_rewind(&c->producers, &c->l->producers, c->end)))
         return rc;
@@ -158,7 +171,8 @@ static int find_producers(struct cut *c)
     return rc < 0 ? rc : end_compacted_txns(c, from);
 }
 
-// No local record is left.
+// Plans a truncation that leaves no local record. A tiered log keeps its remote records and its producers, unless `offset` lies below its
+// local records.
 static int plan_empty(struct cut *c, int64_t offset)
 {
     bool remote = c->log_start < c->start;
@@ -166,7 +180,8 @@ static int plan_empty(struct cut *c, int64_t offset)
         c->end = c->start;
         return find_producers(c);
     }
-    // Its log start may be of a history that has ended: the leader will say where the log starts.
+    // A tiered log's start may belong to records that the leader does not have. It begins at 0, and the leader will say where the log
+    // starts.
     bool below = c->l->tier && (remote || offset < c->log_start) && !SL_CANARY(TIER_START_BY_LOCAL) &&
                  !SL_CANARY(TIER_CUT_FORGETS);
     c->log_start = c->start = c->end = below ? 0 : SL_MIN(offset, c->start);

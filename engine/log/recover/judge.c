@@ -1,9 +1,17 @@
+// The pure decisions by which startup notices that a log has lost records (judge.h). There is no I/O here.
+//
+// log_compare compares what is expected of a log (`e`, from the journal or from the files of the last shutdown) with what was found on
+// disk (`f`). Its tests run in a fixed order, and the first that applies gives the *finding*: no log, an older copy, a missing end, a
+// missing front, or a gap. TABLE then gives the *verdict*, which is what startup does. That depends on the kind of broker, and on whether
+// the last run crashed, so that its journal describes the log. *Displaced* means a standalone broker whose real log may be in a missing
+// directory.
 #include "engine/log/recover/judge.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/err.h"
 
-// Kafka and earlier releases leave sluice.sizes alone while they write, compact and expire a log.
+// Returns whether the log has moved on since the expectation was stored, so that the expected start and size prove nothing. Kafka and
+// earlier releases do not update sluice.sizes while they write, compact and expire a log.
 static bool is_outdated(const struct log_expected *e, const struct log_found *f)
 {
     return !e->by_journal && (f->epoch > e->epoch || f->end > e->end || f->first_dirty > e->first_dirty ||
@@ -26,6 +34,7 @@ struct log_loss log_compare(const struct log_expected *e, const struct log_found
         return (struct log_loss){LOG_END_MISSING, SL_MAX(f->end, start), end};
     if (start >= 0 && start < f->start)
         return (struct log_loss){f->start == f->end ? LOG_END_EMPTY : LOG_FRONT_MISSING, start, f->start};
+    // Signs of a loss in the middle: too few bytes, an index without its segment, or a gap in a log that was never compacted.
     if ((current && f->bytes < e->bytes) || f->lacks_bytes ||
         (f->has_lone_index && f->lone_index >= f->start && !was_empty) ||
         (has_gap && f->compaction == LOG_NOT_COMPACTED))

@@ -1,10 +1,15 @@
-// See log_start.h.
+// Sets the start offset of a recovered log; log_start.h lists the places that store one. The journal's start has been applied by the
+// replay. log_choose_start raises it to that of log-start-offset-checkpoint, or of sluice.sizes if the partition was moved by hand, and
+// removes the segments below; only that removal can fail.
+//
+// It then decides whether the start is *inferred*, which means that only the first local segment suggests it. In a tiered topic earlier
+// records may then be in the remote store, so the start needs the store's confirmation. In doubt a start counts as inferred.
 #include "engine/log/recover/log_start.h"
 
 #include "engine/log/recover/recover.h"
 #include "engine/log/recover/sizes.h"
 
-// -1 unless the log was moved by hand, and nobody has written it since.
+// Returns the log start that the last clean shutdown noted, if the log was moved by hand and nobody has written it since. Otherwise -1.
 static int64_t start_before_move(struct log *l, const struct start_points *p, const struct store_log *sl)
 {
     bool is_journalled =
@@ -14,7 +19,8 @@ static int64_t start_before_move(struct log *l, const struct start_points *p, co
     return log_sizes_moved_start(p->sizes, l, &p->dir);
 }
 
-// Kafka records a start at a segment's base only by cutting leader-epoch-checkpoint. Epochs that recovery has rebuilt look the same.
+// Returns whether leader-epoch-checkpoint begins at the log start. That is the only way in which Kafka records a start at a segment's
+// base. The file is read again, because epochs that recovery has rebuilt in memory would look the same.
 static bool epochs_record_start(const struct log *l)
 {
     struct epoch_cache stored = {0};
@@ -24,6 +30,7 @@ static bool epochs_record_start(const struct log *l)
     return records;
 }
 
+// `recorded` is the highest start that the journal or a file has, and `moved` the result of start_before_move.
 static bool is_inferred(const struct log *l, const struct start_points *p, int64_t recorded, int64_t moved)
 {
     const struct tier_file file = l->tier ? l->tier->file : (struct tier_file){0};
@@ -36,7 +43,8 @@ static bool is_inferred(const struct log *l, const struct start_points *p, int64
         l->segments_n && l->segments[0]->base_offset < l->log_start; // the files imply no such start
     bool is_listed = (p->inferred_unreadable && !is_inside_segment) ||
                      (p->inferred && points_find(p->inferred, l->topic, l->partition) == l->log_start);
-    // On a full disk the list was not written. Epochs are cut at a recorded log start.
+    // The list of inferred starts may not have been written, on a full disk. But a recorded log start trims the leader epochs, so an
+    // epoch below the start shows that the start was inferred.
     bool has_earlier_epochs = l->epochs.count && l->epochs.e[0].start_offset < l->log_start;
     return (!is_recorded || is_listed || has_earlier_epochs) && !SL_CANARY(TIER_START_GUESSED);
 }

@@ -1,4 +1,11 @@
-// This file finds what a log's files hold (judge.h).
+// Measures at startup what a log's files hold: its start, end and size, and any gap of offsets between two segments. judge.c compares the
+// result with what is expected, to notice lost records. The contracts are in judge.h.
+//
+// A log with the expected size and end is not read. Otherwise the last batch headers of each segment that the journal does not account
+// for are read. A segment that ends before the next one begins gets `lacks_end`, and log_next_finding later hands it to the repair.
+//
+// Compaction leaves gaps too. So in a compacted log a loss shows only in the size, or in a *lone index*, an index file without its
+// segment. A file that cannot be read has an unknown end (-1), which never counts as a gap.
 #include "engine/log/recover/judge.h"
 
 #include "engine/base/path_sizes.h"
@@ -25,8 +32,9 @@ static uint64_t last_indexed(const char *dir, int64_t base)
     return n == (int)sizeof(position) ? be32_load(position) : 0;
 }
 
-// Follows the batches from `position`. *end: the offset after the last whole one, or -1 after damage or an old message format, which
-// prove nothing here. False: they do not lead to the end of the file.
+// Follows the batch headers from `position`, and sets *end to the offset after the last whole batch. *Fillers*, batches that only stand
+// in for lost offsets, count only `with_fillers`. *end becomes -1 after damage or an old message format, which prove nothing here.
+// Returns false if the headers do not lead exactly to the end of the file.
 static bool walk(io_file f, uint64_t position, uint64_t size, bool with_fillers, int64_t *end)
 {
     uint8_t header[BATCH_HEADER_SIZE];
@@ -47,6 +55,7 @@ static bool walk(io_file f, uint64_t position, uint64_t size, bool with_fillers,
     return false;
 }
 
+// Returns the offset after the last batch of the segment `base`, whose file has `size` bytes, or -1 if that is not known.
 static int64_t end_of(const char *dir, int64_t base, uint64_t size, bool with_fillers)
 {
     char path[SL_PATH_BYTES];
@@ -55,7 +64,7 @@ static int64_t end_of(const char *dir, int64_t base, uint64_t size, bool with_fi
     io_file f = SL_CANARY(COPY_GAP_UNNOTICED) ? -1 : fio_open(path, IO_RDONLY, 0);
     if (f < 0)
         return -1;
-    // From the start if the file was cut, the index is wrong, or only fillers follow its last entry.
+    // The walk is repeated from the first byte if the file was truncated, the index is wrong, or only fillers follow its last entry.
     if (!walk(f, last_indexed(dir, base), size, with_fillers, &end) || (!with_fillers && end == base))
         (void)walk(f, 0, size, with_fillers, &end);
     (void)fio_close(f);
@@ -72,6 +81,7 @@ int64_t recover_end_of_records(const char *dir, int64_t base, uint64_t size)
     return end_of(dir, base, size, false);
 }
 
+// Returns whether offsets above the log start are missing between `end` and `next`. `f` keeps the first such gap.
 static bool note_gap(struct log_found *f, int64_t end, int64_t next)
 {
     bool is_gap = end >= 0 && SL_MAX(end, f->start) < next && !SL_CANARY(HOLE_IN_PLACE_LEADS);
@@ -100,8 +110,8 @@ struct log_found log_outline(const struct log *l)
     return f;
 }
 
-// A log may not know that it was once compacted, as after a crash of an earlier release. But offsets are then
-// missing among a segment's first batches too.
+// Returns whether offsets are missing among the segment's first batches too, which shows that it was compacted. A log may not know that
+// otherwise, as after a crash of an earlier release.
 static bool is_sparse(struct segment *s)
 {
     struct segment_scan scan = {.seg = s};
@@ -142,8 +152,9 @@ static void note_certain_gap(const struct log *l, struct log_found *f)
     }
 }
 
-// The journal has accounted for every byte of a segment that it touched, and for the sum of those that its summary covers. In that sum,
-// one that begins below the log start could stand in for its missing successor.
+// Returns whether the segment's end need not be read. The journal accounts for every byte of a segment that the replay has written to,
+// and for the total size of the segments below sized_end (summary.h). A segment that begins below the log start is read anyway: in that
+// total it could stand in for its missing successor.
 static bool is_accounted_for(const struct log *l, const struct segment *s)
 {
     return s->touched || (!s->lacks_end && s->base_offset >= l->log_start && s->base_offset < l->sized_end);
@@ -161,7 +172,8 @@ static void report_reads(const struct log *l)
                l->topic, l->partition, n);
 }
 
-// Compaction leaves its gaps below the first dirty offset. So the loss is the only gap beyond that, or the only one of all.
+// Picks the gap that is the loss in a log that was compacted. Compaction leaves its gaps below the first dirty offset, so the loss is the
+// only gap beyond that offset, or the only gap of all. Otherwise gap_is_unsure is set.
 static void choose_gap(const struct log *l, int64_t first_dirty, struct log_found *f)
 {
     const struct segment *last = NULL;
@@ -194,7 +206,7 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     bool is_located = f.gap_upto > 0;
     if (!l->cfg.compacted)
         report_reads(l);
-    // The run may have ended while a gap waited for its repair, and nothing else would show that again.
+    // The last run may have ended while a gap waited for its repair, and nothing else would show that again.
     if (e->by_journal && !l->sized_end && l->cfg.provisional)
         f.compaction = LOG_POLICY_UNKNOWN;
     for (uint32_t i = 0; i < l->segments_n && !l->cfg.compacted; i++) {
@@ -209,6 +221,8 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     bool was_compacted = l->was_compacted || f.compaction == LOG_COMPACTED;
     if (was_compacted && !is_located)
         choose_gap(l, e->first_dirty, &f);
+    // The gaps and the missing bytes are remembered only if a repair may follow. Settings are provisional until a cluster node has its
+    // metadata.
     enum log_finding finding = log_compare(e, &f).finding;
     enum log_verdict verdict = log_verdict_of(finding, LOG_REPLICA, e->by_journal);
     bool stays_known = l->cfg.provisional ? verdict != LOG_SERVE : finding == LOG_GAP;
@@ -221,7 +235,8 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     return f;
 }
 
-// Without the old bytes of a reused file (S19). One without a new batch still is not empty, since its first may be damaged.
+// Returns the size of segment `i`. If it overwrites the file of a deleted segment, the old bytes behind its end do not count (S19). Such
+// a file without a new batch still does not count as empty, since its first batch may be damaged.
 static int64_t bytes_of(const char *dir, const struct recover_dir *d, uint32_t i)
 {
     int64_t length = (int64_t)d->sizes[i];
@@ -258,7 +273,8 @@ bool log_next_finding(struct log *l, bool only_replica, uint32_t *i, struct log_
         struct segment *s = l->segments[(*i)++];
         *out = (struct log_damage){.segment = s->base_offset, .gap = s->lacks_end && !l->cfg.compacted};
         s->lacks_end = false;
-        if (only_replica && out->gap && !s->size && *i == 1) // no fence is needed (S3), since no bytes go
+        // The first segment is an empty stand-in. No bytes are removed, so the new start needs no journal entry (S3).
+        if (only_replica && out->gap && !s->size && *i == 1)
             log_move_start(l, SL_MIN(log_segment_end(l, s), l->visible.offset));
         if (out->gap || s->unverified)
             return true;

@@ -1,4 +1,11 @@
-// See old_end.h.
+// Remembers the *old end* of a standalone broker's log that has lost its last records, so that their offsets are not assigned again
+// (engine/log/old_end.h). The state is in the names of empty files in the partition's directory:
+// 1. Recovery finds the loss, and old_end_keep creates FROM-UPTO.lost. The operator can still put the segments back.
+// 2. Before the next append, old_end_prepare_roll creates FROM-UPTO.skipped, and the log rolls at UPTO.
+// 3. Each startup reads the names (old_end_load).
+//
+// Step 3 fails with -EEXIST and a remedy if lost records are back although the log has skipped them, or the last run has crashed: the
+// producer state or the journal does not know those batches. If the disk is full in step 1, the old end is kept in memory only.
 #include "engine/log/old_end.h"
 
 #include "engine/base/file_names.h"
@@ -13,8 +20,8 @@
 enum { NAME_BYTES = 64 };
 
 struct lost_range {
-    int64_t from, upto;
-    bool skipped;
+    int64_t from, upto; // the lost offsets; `upto` is the old end
+    bool skipped;       // the log has continued at `upto`
 };
 
 static const char *name_of(const struct lost_range *r, char out[NAME_BYTES])
@@ -48,7 +55,7 @@ static int create(const struct log *l, const struct lost_range *r)
     return fio_write_file(path, "", 0);
 }
 
-// Durably. `want` gets the log.
+// Durably removes the files of the log's directory for which `want` returns true. `want` gets the log as its argument.
 static int remove_files(struct log *l, bool (*want)(void *arg, const struct io_dirent *e))
 {
     char path[SL_PATH_BYTES];
@@ -66,7 +73,7 @@ static int remove_files(struct log *l, bool (*want)(void *arg, const struct io_d
 }
 
 // ---- a start ------------------------------------------------------------------------------------------------------------------
-// The base offset of a segment whose last record is among the lost ones; -1: there is none.
+// Returns the base offset of a segment whose last record is among the lost ones, or -1 if there is none.
 static int64_t find_returned(const struct log *l, const struct recover_dir *d, const struct lost_range *r)
 {
     for (uint32_t i = d->logs.n; i-- > 0;) {
@@ -124,6 +131,7 @@ int old_end_load(struct log *l, const struct recover_dir *d, bool by_journal, ch
     return returned < 0 ? rc : refuse(l, returned, &refused, err, cap);
 }
 
+// Selects the .lost files that describe another range than the present one.
 static bool is_outdated(void *arg, const struct io_dirent *e)
 {
     const struct log *l = arg;
@@ -148,7 +156,8 @@ int64_t old_end_ahead(const struct log *l)
     return l->old_end > l->appended.offset && !l->cfg.mirror ? l->old_end : -1;
 }
 
-// A later snapshot knows producers whose batches are gone, and an index without its segment would report the loss at every start.
+// Selects the snapshots and indexes beyond the log's end. Such a snapshot knows producers whose batches are gone, and an index without
+// its segment would report the loss at every startup.
 static bool is_of_lost_segment(void *arg, const struct io_dirent *e)
 {
     const struct log *l = arg;

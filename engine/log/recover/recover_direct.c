@@ -1,4 +1,11 @@
-// Recovery checks a direct batch (engine/log/direct.h) against its journal entry, with the bytes that only the segment has.
+// Checks a *direct* batch during recovery after a crash. Such a batch was written straight to its segment (engine/log/direct.h). Its
+// journal entry has only a description and at most its *edges*, the bytes in its first and last partial block.
+//
+// direct_check joins the edges with the bytes from the segment, and compares the result with the entry: the header alone, or the whole
+// batch with its CRC. The segment is read through a window, which reads ahead for the next batches. The contract is in recover.h.
+//
+// -EBADMSG means that the file is missing, is too short or has other bytes, as after a torn write. A read error stays -EIO, because an
+// acknowledged batch may lie there, unless the operator has set sluice.unreadable.is.torn.
 #include "engine/log/recover/recover.h"
 
 #include <errno.h>
@@ -14,7 +21,8 @@ void direct_window_free(struct direct_window *w)
     w->seg = NULL;
 }
 
-// Makes the window hold [from, to) of the file. What follows may be unreadable after a power failure, and is not needed.
+// Makes the window hold the bytes [from, to) of the file, and reads further if `ahead`. The bytes after `to` may be unreadable after a
+// power failure. So if reading ahead fails, this read and all later ones take only what they need.
 static int window_fill(struct direct_window *w, struct segment *s, uint32_t from, uint32_t to, bool ahead)
 {
     if (w->seg == s && from >= w->from && to - w->from <= w->bytes)
@@ -37,7 +45,7 @@ static int window_fill(struct direct_window *w, struct segment *s, uint32_t from
     return w->bytes < to - from ? -EBADMSG : 0;
 }
 
-// The batch's bytes [from, to) into `batch`. What cannot be read is not known to be torn: an acknowledged batch may lie there.
+// Reads the batch's bytes [from, to) into the same place of `batch`.
 static int read_part(struct direct_window *w, struct segment *s, const struct jentry *e, uint8_t *batch,
                      uint32_t from, uint32_t to, bool ahead)
 {
@@ -61,7 +69,7 @@ int direct_check(struct direct_window *w, struct segment *s, const struct store_
     uint8_t *batch = malloc(e->bytes);
     if (!batch)
         return -ENOMEM;
-    // In pieces, so that the window stays small beside a large batch.
+    // The batch is read in pieces, so that the window stays small beside a large batch.
     uint32_t end = SL_MIN(whole ? e->bytes : (uint32_t)BATCH_HEADER_SIZE, e->bytes - tail), at = head;
     int rc = 0;
     do {

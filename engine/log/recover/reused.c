@@ -1,4 +1,11 @@
-// See reused.h.
+// Cleans up reused segment files after a crash (reused.h). Such a file belonged to a deleted segment, and has that segment's *old bytes*
+// behind the new batches. A *marker* file beside it holds the newest old timestamp, and only batches with a later one are new (S19).
+//
+// In recovery, the log's segments get their markers' timestamps. Closed segments are then truncated and lose their markers. The active
+// segment's deadline is set to now, so the running shard soon removes its old bytes. If its marker is damaged, it takes no more batches.
+//
+// A *stray*, a partition directory that was set aside, has no log. There the batches are read to find the end, at the pace of background
+// I/O, and the file is truncated. A failure in a stray is only logged.
 #include "engine/log/recover/reused.h"
 
 #include "engine/base/path_sizes.h"
@@ -12,7 +19,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-// An unreadable marker counts as a damaged one. 0, or -errno of a shortage.
+// Sets *old_ms to the marker's timestamp, or to INT64_MIN if the marker is damaged or unreadable. Returns 0, or the -errno of a shortage
+// of memory or descriptors.
 static int read_marker(const char *dir, int64_t base, int64_t *old_ms)
 {
     char path[SL_PATH_BYTES];
@@ -45,8 +53,9 @@ int reused_mark_segments(struct log *l, const struct recover_dir *d)
     return rc;
 }
 
-// Not if nobody knows which batches the marker would allow.
-// Nor where a copy may share its old blocks, since this run has no ballast for them (S8).
+// Returns whether a reused active segment may be appended to. It may not if its marker is damaged, since nobody knows which timestamps
+// that would allow. Nor may it if a copy can share its blocks, as on XFS with reflinks: overwriting those needs space, and this run has
+// reserved none (S8).
 static bool takes_batches(struct segment *s)
 {
     return s->reuse.old_ms != INT64_MIN && !segment_try_open(s) && !fio_check_in_place(s->file);
@@ -68,10 +77,11 @@ int reused_settle(struct log *l, const struct recover_dir *d)
 }
 
 // ---- files alone ----------------------------------------------------------------------------------------------------------
+// A segment file that is being read to find the end of its new batches.
 struct reading {
     io_file file;
-    struct log_env *env; // of a running shard, whose commits go first; NULL: none
-    uint64_t paced;      // the position up to which it has had its turn
+    struct log_env *env; // the running shard, whose commits go first; NULL: reads are not paced
+    uint64_t paced;      // the byte position up to which the I/O scheduler has allowed reads
 };
 
 static int read_all(void *arg, void *to, uint32_t n, uint64_t position)
@@ -80,7 +90,8 @@ static int read_all(void *arg, void *to, uint32_t n, uint64_t position)
     if (r->env && (r->env->stopping || r->env->failed))
         return -ECANCELED;
     struct io_transfer turn;
-    bool waits = r->env && position + n > r->paced; // the kernel reads ahead for the small ones between
+    // The small reads between two turns need no turn of their own, because the kernel reads ahead for them.
+    bool waits = r->env && position + n > r->paced;
     if (waits) {
         turn = iosched_wait(&r->env->sched, IO_SCRUB, SL_MAX(n, (uint32_t)IOSCHED_CALM_BYTES));
         r->paced = position + turn.bytes;
@@ -110,6 +121,7 @@ int64_t reused_measure(const char *dir, int64_t base, uint64_t bytes)
     return end;
 }
 
+// Durably truncates the stray's reused segment `base` to its new batches.
 static int trim_stray(struct log_env *env, const char *dir, int64_t base)
 {
     char path[SL_PATH_BYTES];
@@ -137,6 +149,7 @@ static bool is_deleted_or_marker(void *arg, const struct io_dirent *e)
     return is_deleted(arg, e) || (file_name_offset(e->name) >= 0 && text_ends_with(e->name, REUSED_SUFFIX));
 }
 
+// Queues a deleted segment's file for removal. For a marker, it truncates the segment and then removes the marker.
 static int clean_file(struct log_env *env, const char *dir, const char *name)
 {
     int64_t base = file_name_offset(name);
@@ -148,7 +161,8 @@ static int clean_file(struct log_env *env, const char *dir, const char *name)
     return rc ? rc : segment_remove_marker(dir, base);
 }
 
-// A deleted topic's segments were truncated before it was kept, but a crash may have left its waiting files.
+// Cleans a stray, or the directory of a deleted topic. A deleted topic's segments were truncated before its directory was kept, but a
+// crash may have left files that were waiting for reuse.
 static void clean_stray(struct log_env *env, const char *dir)
 {
     struct sbuf names;

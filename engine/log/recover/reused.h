@@ -1,4 +1,8 @@
-// Reused segment files (S19) in a directory that no running log owns: at a start, and in strays. Fibers.
+// Handles reused segment files in a directory that no running log owns: at startup, and in *strays*, the partition directories that were
+// set aside with the suffix -stray. All functions run in fibers.
+//
+// A reused file is a deleted segment's file that a new segment overwrites (engine/log/reuse.h). After a crash it still has *old bytes*,
+// deleted batches, behind the new ones. Its *marker*, a small file beside it, has the timestamp that distinguishes the two (S19).
 #ifndef SLUICE_ENGINE_LOG_RECOVER_REUSED_H
 #define SLUICE_ENGINE_LOG_RECOVER_REUSED_H
 
@@ -8,16 +12,18 @@ struct log;
 struct log_env;
 struct recover_dir;
 
-// Marks those of the log's segments that have a marker in `d`. Their deadline is now, since it is not stored. 0 or -errno.
+// Flags the log's segments that have a marker in the listing `d` as reused. The deadline for removing their old bytes is not stored, so
+// it is now. 0 or -errno.
 int reused_mark_segments(struct log *l, const struct recover_dir *d);
-// At the end of a recovery. Leaves no marker but that of the active segment, and of a torn one (log_drop_torn). 0 or -errno.
+// At the end of a recovery. Truncates closed segments to their records, and removes all markers except that of the active segment and
+// that of a torn one (log_drop_torn). 0 or -errno.
 int reused_settle(struct log *l, const struct recover_dir *d);
-// Where the new batches end in the marked segment `base` of `dir`, whose file has `bytes`; or -errno.
+// Returns the byte position at which the new batches end in the reused segment `base` of `dir`, whose file has `bytes`; or -errno.
 int64_t reused_measure(const char *dir, int64_t base, uint64_t bytes);
 
-// Removes what the strays and deleted topics in the log directory `dir` hold of deleted segments: their files, and the old bytes of
-// reused ones. A failure is logged, and the next start tries again. Only while the shard runs: until then a journal may need the bytes
-// behind a hole.
+// Removes deleted records from the strays and the deleted topics in the log directory `dir`: the files of deleted segments, and the old
+// bytes of reused files. A failure is logged, and the next startup tries again. Call it only while the shard runs: until then a journal
+// may need the bytes behind a hole.
 void reused_clean_strays(struct log_env *env, const char *dir);
 
 #endif

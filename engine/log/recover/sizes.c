@@ -1,3 +1,9 @@
+// Converts between a log's description and its *rows* in sluice.sizes, the file in which a clean shutdown notes each log's offsets and
+// size, so that the next startup can notice missing segments. sizes.h lists the rows.
+//
+// The rows live in a struct points, the table of an offset checkpoint file, under the name TOPIC_ID.suffix. log_sizes_note sets them at
+// the shutdown, and the other functions read them at startup. The caller reads and writes the file. A missing row reads as -1, which
+// means unknown.
 #include "engine/log/recover/sizes.h"
 
 #include "engine/base/bytes.h"
@@ -41,6 +47,7 @@ int64_t log_sizes_end(const struct points *sizes, const struct sl_uuid *topic, i
     return get_row(sizes, topic, partition, ROW_END);
 }
 
+// Returns 63 bits of a directory.id, so that the value is not negative.
 static int64_t dir_hash(const struct sl_uuid *dir)
 {
     return (int64_t)(be64_load(dir->b) >> 1);
@@ -95,6 +102,7 @@ void log_sizes_note(struct points *sizes, struct log *l, const struct sl_uuid *d
     // A log that starts with its first segment needs no row. It may also have lost earlier ones, which another copy still has.
     int64_t deleted = l->segments_n && l->segments[0]->base_offset != ends.log_start ? ends.log_start : -1;
     int64_t hash = crc32c(0, l->topic, strlen(l->topic)), crc = recover_epochs_crc(l, f.end);
+    // The values are in the order of enum size_row.
     const int64_t rows[] = {f.bytes,       dir_hash(dir), f.epoch, f.end,  f.start,
                             f.first_dirty, hash,          crc,     deleted};
     for (enum size_row row = 0; row < SIZE_ROWS; row++)

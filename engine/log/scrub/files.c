@@ -1,5 +1,12 @@
-// This file checks and replaces the auxiliary files that are read whole. Each is first read without a lock, so that write-back
-// never waits for the scrubber's turn at the disk. One that seems damaged is read again under the lock of its writers.
+// The scrubber's check of a log's small files (scrub.h): transaction indexes and their checksums, producer snapshots, partition.metadata,
+// leader-epoch-checkpoint and sluice.tier. These are *auxiliary* files: they follow from the segments or from the log's memory.
+//
+// A struct file describes each kind by a test and a way to replace it. The file is first read whole without a lock, so that write-back
+// never waits for the scrubber's turn at the disk. A file that seems damaged may just be changing, so it is read again under the lock of
+// its writers. If it still fails the test, or cannot be read, it is written anew, and that is logged and counted.
+//
+// A failed replacement is logged, and an I/O error in it takes the log directory offline. A check is *interrupted*, and repeated later,
+// by a shortage of memory or descriptors, by a shutdown, or when a truncation, a move or a deletion takes the log.
 #include "engine/log/scrub/scrub_private.h"
 
 #include "engine/base/path_sizes.h"
@@ -18,6 +25,7 @@ static bool must_give_way(const struct log *l)
     return gate_is_taken(&l->gate) || l->env->stopping || l->env->failed;
 }
 
+// As scrub_read. Without `waits` the reads do not wait for the I/O scheduler, for a caller that holds a lock.
 static int read_blocks(struct log *l, io_file f, uint64_t pos, uint32_t n, bool waits, uint8_t **out)
 {
     uint32_t got = 0;
@@ -55,19 +63,20 @@ void scrub_report(struct log *l, const char *path, int rc)
 }
 
 // ---- any file -----------------------------------------------------------------------------------------------------------------
+// A file to check.
 struct file {
     struct log *l;
     char path[SL_PATH_BYTES];
-    struct fiber_mutex *lock; // of its writers
-    bool optional;            // otherwise a missing file is judged as an empty one
-    struct segment *segment;  // that it belongs to, or NULL
+    struct fiber_mutex *lock; // the lock that the file's writers hold
+    bool optional;            // the file may be missing; otherwise a missing file is tested as an empty one
+    struct segment *segment;  // the segment that the file belongs to, or NULL
     bool (*is_valid)(const struct file *f, const uint8_t *p, size_t n);
-    int (*replace)(const struct file *f); // NULL: there is no way
-    bool replaced;
+    int (*replace)(const struct file *f); // returns 0 or -errno; NULL: the file cannot be replaced
+    bool replaced;                        // a result: `replace` has succeeded
 };
 
-// Returns 0, -EBADMSG, or the error of an interruption.
-static int judge(const struct file *f, bool waits)
+// Reads and tests the file. Returns 0 if it is valid, -EBADMSG if it is damaged or unreadable, or the error of an interruption.
+static int read_and_test(const struct file *f, bool waits)
 {
     struct io_stat st = {0};
     uint8_t *p = NULL;
@@ -86,13 +95,14 @@ static int judge(const struct file *f, bool waits)
     return valid ? 0 : -EBADMSG;
 }
 
+// Checks the file, and replaces it if it is damaged. Returns 0 even if that fails, or the error of an interruption.
 static int check(struct file *f)
 {
-    int rc = judge(f, true);
+    int rc = read_and_test(f, true);
     if (rc != -EBADMSG)
         return rc;
     fiber_lock(f->lock);
-    rc = judge(f, false);
+    rc = read_and_test(f, false);
     if (rc == -EBADMSG) {
         int written = f->replace ? f->replace(f) : -ENODATA;
         if (written == -EIO)
@@ -144,8 +154,9 @@ static int snapshot_remove(const struct file *f)
     return rc ? rc : fio_sync_dir(f->l->dir);
 }
 
-// Readers of a missing snapshot take an earlier one and the batches since. So writing it again is optional, and waits for no
-// compaction. The snapshot at the log's beginning describes deleted batches, and stays in case it becomes readable again.
+// A damaged snapshot is removed. Readers of a missing snapshot take an earlier one and the batches since, so writing it again is
+// optional, and is skipped while retention or compaction holds life_lock. The snapshot at the log's beginning describes deleted batches,
+// and stays in case it becomes readable again.
 int scrub_snapshot(struct log *l, int64_t offset, bool rebuild)
 {
     struct file f = {.l = l, .lock = &l->io_lock, .optional = true, .is_valid = snapshot_is_valid};
@@ -163,7 +174,7 @@ int scrub_snapshot(struct log *l, int64_t offset, bool rebuild)
 }
 
 // ---- the partition's files --------------------------------------------------------------------------------------------------------
-// Frees `text`. `rc`: the result of printing it.
+// Writes `text` to the file, unless `rc`, the result of printing the text, is an error. Frees `text`.
 static int write_text(const struct file *f, struct sbuf *text, int rc)
 {
     if (!rc)

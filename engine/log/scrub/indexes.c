@@ -1,5 +1,12 @@
-// This file compares a segment's index files with its batches, entry by entry, while those are being checked. It does not use the
-// index cache. A finished segment's files must be complete; of any other, only the entries that count as written are compared.
+// The scrubber's check of a segment's offset index and time index (scrub.h). It reads the files themselves, not the index cache.
+//
+// scrub.c calls scrub_indexes_on_batch for each valid batch, in order. Each index has a cursor, and its next entry must either describe
+// that batch exactly or belong to a later one. The files of a *finished* (sealed and synced) segment must also be complete. Of any other
+// segment, only the entries that count as written are compared.
+//
+// An index with a wrong entry or a read error is noted as damaged, and is not compared any further. At the segment's end both indexes are
+// then removed and rebuilt from the batches, and the damaged file is reported. An I/O error in that write takes the log directory
+// offline. An *interruption*, such as a shutdown or a shortage of memory, is returned, and the step is repeated later.
 #include "engine/log/scrub/scrub_private.h"
 
 #include <stdlib.h>
@@ -7,7 +14,8 @@
 
 #include "engine/base/path_sizes.h"
 
-// scrub_position.index_damaged has a bit for each damaged file, and this one for a rebuild that is no finding.
+// scrub_position.index_damaged has the bit 1 << kind for each damaged file. This further bit asks for a rebuild without a report of
+// damage.
 enum { INEXACT = 1 << INDEX_KINDS };
 
 static const uint32_t ENTRY_BYTES[INDEX_KINDS] = {OFFSET_INDEX_ENTRY_SIZE, TIME_INDEX_ENTRY_SIZE};
@@ -17,7 +25,7 @@ static void path_of(const struct segment *s, enum index_kind kind, char path[SL_
     segment_path(s, kind == INDEX_OF_TIMES ? SEG_TIMEINDEX : SEG_INDEX, path, SL_PATH_BYTES);
 }
 
-// Returns 0: there is no further entry.
+// Notes that the index is damaged, and ends its comparison. Returns 0, which for next_entry means that there is no further entry.
 static int set_damaged(struct log_scrub *x, enum index_kind kind)
 {
     x->at.index_damaged |= 1 << kind;
@@ -25,6 +33,7 @@ static int set_damaged(struct log_scrub *x, enum index_kind kind)
     return 0;
 }
 
+// Reads the piece of the index file that includes the byte position `pos`.
 static int read_piece(struct segment *s, enum index_kind kind, uint64_t pos, struct index_piece *piece)
 {
     char path[SL_PATH_BYTES];
@@ -77,6 +86,8 @@ static int next_entry(struct log_scrub *x, struct segment *s, enum index_kind ki
     return 1;
 }
 
+// Compares the index's next entry with the batch x->batch, and advances the cursor if they match. An entry's value is a byte position in
+// the offset index, and the newest timestamp so far in the time index.
 static int match_entry(struct log_scrub *x, struct segment *s, enum index_kind kind)
 {
     struct index_entry e = {0};
@@ -85,7 +96,7 @@ static int match_entry(struct log_scrub *x, struct segment *s, enum index_kind k
         return rc;
     int64_t last = batch_info_last_offset(&x->batch) - s->base_offset;
     int64_t value = kind == INDEX_OF_TIMES ? x->at.newest_ms : x->at.pos;
-    if (e.offset > last && e.value > value) // of a later batch
+    if (e.offset > last && e.value > value) // the entry belongs to a later batch
         return 0;
     // Kafka may write one entry for several batches that it appends together. Readers here would have to rebuild such an index.
     if (kind == INDEX_OF_OFFSETS && e.value == value && e.offset > last &&
@@ -104,7 +115,7 @@ static int match_entry(struct log_scrub *x, struct segment *s, enum index_kind k
 
 int scrub_indexes_on_batch(struct log_scrub *x, struct segment *s)
 {
-    // Only a load tells which entries count as written. If it fails, none does.
+    // Only loading the index shows which entries count as written. If the load fails, no entry does.
     if (!s->finished && x->at.index[INDEX_OF_OFFSETS].matched >= 0)
         (void)segment_load_index(s);
     int rc = match_entry(x, s, INDEX_OF_OFFSETS);
@@ -112,12 +123,15 @@ int scrub_indexes_on_batch(struct log_scrub *x, struct segment *s)
 }
 
 // ---- the segment's end --------------------------------------------------------------------------------------------------------
+// Returns whether the index is still being compared, and segment.index.bytes had room for another entry.
 static bool could_have_more(const struct log_scrub *x, const struct segment *s, enum index_kind kind)
 {
     int64_t matched = x->at.index[kind].matched;
     return matched >= 0 && (matched + 1) * ENTRY_BYTES[kind] <= s->log->cfg.segment_index_bytes;
 }
 
+// After a finished segment's last batch, no entry may be left over, and the time index must end with the newest timestamp unless it is
+// full.
 static int check_ends(struct log_scrub *x, struct segment *s)
 {
     for (enum index_kind k = 0; k < INDEX_KINDS; k++) {
@@ -133,7 +147,8 @@ static int check_ends(struct log_scrub *x, struct segment *s)
     return 0;
 }
 
-// That need not be damage: index.interval.bytes may have been larger.
+// Returns whether the offset index ends more than one interval before the last batch. That causes a rebuild, but is not reported as
+// damage: index.interval.bytes may have been larger.
 static bool ends_early(const struct log_scrub *x, const struct segment *s)
 {
     int64_t last_batch = x->at.pos - x->batch.size;
@@ -148,6 +163,7 @@ static int write_rebuilt(struct segment *s)
     return rc ? rc : fio_sync_dir(s->log->dir);
 }
 
+// Runs `change` under io_lock. Returns -ECANCELED if the segment has left the log or the directory has failed.
 static int change_files(struct segment *s, int (*change)(struct segment *s))
 {
     struct log *l = log_of(s->log);
@@ -177,7 +193,7 @@ int scrub_indexes_replace(struct segment *s, int64_t damaged)
     return 0;
 }
 
-// On a full disk such a segment is finished without its indexes. Nothing reads it any more.
+// On a full disk a segment below the log start is finished without its indexes. Nothing reads it any more, so that is no damage.
 static bool is_below_start(struct segment *s)
 {
     const struct log *l = log_of(s->log);
@@ -191,7 +207,8 @@ int scrub_indexes_end(struct log_scrub *x, struct segment *s)
     int rc = whole ? check_ends(x, s) : 0;
     if (rc || is_below_start(s) || !(x->at.index_damaged || (whole && ends_early(x, s))))
         return rc;
-    // The age may come from a damaged entry. A rebuild checks no CRC, so it never lowers it.
+    // The segment's newest timestamp may come from a damaged entry. A rebuild never lowers it, because a rebuild checks no CRC. This pass
+    // has checked every batch, so it may.
     if (whole && !x->resumed)
         s->max_timestamp = SL_MIN(s->max_timestamp, x->at.newest_ms);
     rc = scrub_indexes_replace(s, s->index.removed ? 0 : x->at.index_damaged);

@@ -1,4 +1,14 @@
-// This file walks over a log's segments and checks their batches. See scrub.h.
+// Walks over a log's segments in small steps, and checks their batches as they are on disk, to find silent corruption (scrub.h).
+//
+// Each step reads one window of the present segment with O_DIRECT, validates its batches (engine/log/check.h), and compares the indexes
+// with them (indexes.c). At a segment's end its *auxiliary* files, the indexes and the snapshot, are checked and replaced if need be
+// (files.c). The last step checks the partition's own files. The log may change between steps, so the segment is looked up anew each
+// time.
+//
+// A bad batch, a read error, or a short or missing file is reported to the caller as a damaged segment, and the pass goes on with the
+// next one. A position that was saved before a restart may belong to another file, so after a mismatch there the segment is first checked
+// again from its beginning. An *interruption* (a shutdown, an operation that takes the log, or a shortage) is returned, and the caller
+// repeats the step.
 #include "engine/log/scrub/scrub_private.h"
 
 #include "engine/base/file_names.h"
@@ -30,6 +40,7 @@ struct log_scrub *log_scrub_begin(const struct scrub_position *at, int64_t end)
 }
 
 // ---- from segment to segment --------------------------------------------------------------------------------------------------
+// Makes `s` the present segment. The check starts at its first byte, unless this is the first entry and the saved position lies in `s`.
 static void enter(struct log_scrub *x, const struct segment *s)
 {
     x->resumed &= !x->entered && s->base_offset == x->at.segment && x->at.pos < s->flushed;
@@ -47,6 +58,7 @@ static void enter(struct log_scrub *x, const struct segment *s)
         x->pieces[k].valid = false;
 }
 
+// Moves the position to the segment after `s`, or notes that all segments are done.
 static void leave(const struct log *l, struct log_scrub *x, const struct segment *s)
 {
     const struct segment *next = log_segment_behind(l, s->base_offset);
@@ -55,7 +67,8 @@ static void leave(const struct log *l, struct log_scrub *x, const struct segment
     x->entered = x->resumed = x->restarted = false;
 }
 
-// NULL: none is left. A file that compaction replaces again and again is new each time, and must not hold up the pass.
+// Returns the segment to check, or NULL if none is left. A segment whose file was replaced is begun again, but only once: compaction may
+// replace it again and again, and must not hold up the pass.
 static struct segment *present_segment(const struct log *l, struct log_scrub *x)
 {
     while (!x->segments_done && l->segments_n) {
@@ -85,7 +98,7 @@ static bool is_through(const struct log_scrub *x, const struct segment *s)
            pos + segment_header_bytes(s, pos) > s->flushed;
 }
 
-// `p` has the next `n` bytes of the file. A header that they have only in part is left for the next step.
+// Checks the next `n` bytes of the file, at `p`. A header of which they have only a part is left for the next step.
 static int check_bytes(struct log_scrub *x, struct segment *s, const uint8_t *p, uint32_t n)
 {
     while (n && !is_through(x, s)) {
@@ -115,7 +128,7 @@ static int check_bytes(struct log_scrub *x, struct segment *s, const uint8_t *p,
     return 0;
 }
 
-// Returns any -errno: all but an interruption mean damage.
+// Reads and checks up to `bytes` of the segment. Returns 0 or -errno; every error but an interruption means damage.
 static int check_window(struct log *l, struct log_scrub *x, struct segment *s, uint32_t bytes)
 {
     char path[SL_PATH_BYTES];
@@ -166,11 +179,11 @@ static int step_in_segment(struct log *l, struct log_scrub *x, struct segment *s
 
 static int step(struct log *l, struct log_scrub *x, uint32_t bytes, struct scrub_step *out)
 {
-    // Under this lock a compacted segment is in the log before its files have their names.
+    // While compaction holds this lock, its new segment is in the log before its files have their final names.
     fiber_lock(&l->io_lock);
     struct segment *s = present_segment(l, x);
     fiber_unlock(&l->io_lock);
-    // A failure, a stop or the log's deletion may have left the swap unfinished.
+    // A failure, a stop or the log's deletion may have left those renames unfinished.
     if (l->env->failed || l->env->stopping || gate_is_taken(&l->gate))
         return -ECANCELED;
     if (s) {
@@ -198,9 +211,10 @@ int log_scrub_step(struct log *l, struct log_scrub *x, uint32_t bytes, struct sc
 }
 
 // ---- one file ------------------------------------------------------------------------------------------------------------------
+// Replaces the index or snapshot file that has the offset `base` and this suffix in its name.
 static int replace_of_segment(struct log *l, int64_t base, const char *suffix)
 {
-    fiber_lock(&l->io_lock); // as in a step
+    fiber_lock(&l->io_lock); // waits for compaction's renames, as `step` does
     struct segment *s = log_segment_for(l, base, NULL);
     fiber_unlock(&l->io_lock);
     bool is_base = s && s->base_offset == base;
