@@ -1,5 +1,12 @@
-// The channel sends requests to the active controller, which is the quorum's leader. They go over its
-// listener also when it is this node.
+// Sends this node's requests to the active controller, which is the quorum's leader. They go through the controller's listener even if it
+// is on this node.
+//
+// Each kind of request has its own *lane*, a connection that is opened on demand, so that a heartbeat never waits behind a client's
+// request. If no leader is known, the connection fails, or the response is NOT_CONTROLLER, the request is sent again with a growing
+// backoff. So it may be carried out twice. The call fails with -ETIMEDOUT at its deadline, and with -ECANCELED at shutdown.
+//
+// The second half of the file lets other reactors call the node. Each call is an *errand*: a message to the controller's reactor, which
+// runs it in a new fiber and then replies.
 #include "engine/meta/node/node_private.h"
 
 #include "proto/gen/allocate_producer_ids_response.h"
@@ -15,12 +22,14 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
+// A forwarded request with a timeout of at most HASTY_MS uses LANE_HASTY.
 enum { CONNECT_MS = 5000, HASTY_MS = 5000, BACKOFF_MIN_MS = 5, BACKOFF_MAX_MS = 200 };
 
+// The lane of each API. Other APIs go with the clients' requests.
 static const struct route {
     int16_t api;
     enum lane lane;
-    size_t error_at; // of the answer's top-level error code
+    size_t error_at; // the offset of the top-level error code in the response's struct
 } ROUTES[] = {
     {KEY_BROKER_REGISTRATION, LANE_LIFE, offsetof(struct kp_broker_registration_response, error_code)},
     {KEY_BROKER_HEARTBEAT, LANE_LIFE, offsetof(struct kp_broker_heartbeat_response, error_code)},
@@ -41,7 +50,7 @@ static const struct route *route_of(int16_t api)
 
 void channel_init(struct node *n)
 {
-    // net/cluster/scope.c knows the last three by their name.
+    // net/cluster/scope.c recognizes forwarded requests by the name of the last three lanes.
     static const char *const purposes[LANES] = {
         "heartbeat",         "alter-partition",   "node",
         "sluice-forwarding", "sluice-forwarding", "sluice-forwarding"};
@@ -56,6 +65,7 @@ static const struct meta *meta_on(struct reactor *r)
     return SL_CONTAINER_OF(reactor_service(r, SVC_META), struct meta_agent, svc)->m;
 }
 
+// Makes the controller's API versions visible to all reactors.
 static void publish_versions(struct node *n, const struct peer *controller)
 {
     for (int api = 0; api < PEER_KEYS; api++) {
@@ -73,6 +83,7 @@ void node_narrow_to_controller(struct reactor *r, int16_t api, int16_t *min, int
     *max = SL_MIN(*max, highest);
 }
 
+// Returns the active controller's address, or NULL if it is not known.
 static const struct raft_address *leader(const struct node *n)
 {
     return n->status->leader_id >= 0 && n->status->leader.port ? &n->status->leader : NULL;
@@ -103,21 +114,22 @@ static enum lane lane_of(const struct meta_ask *a, const struct route *route)
     return a->timeout_ms <= HASTY_MS ? LANE_HASTY : LANE_CLIENTS;
 }
 
-// NULL: there is no connection. A broker without file descriptors, or with an expired certificate, can open none. Its heartbeats keep
-// it a leader, so what relieves it of that takes their connection.
+// Returns the connection for a lane, or NULL if there is none. A broker without free file descriptors, or with an expired certificate,
+// cannot open one, but its heartbeats keep it a leader. So AlterPartition, which can end its leaderships, then borrows the heartbeats'
+// connection.
 static struct peer *open_lane(struct node *n, enum lane lane, uint64_t deadline)
 {
     const struct raft_address *to = leader(n);
-    struct peer *p = &n->lanes[lane], *life = &n->lanes[LANE_LIFE];
+    struct peer *p = &n->lanes[lane], *heartbeats = &n->lanes[LANE_LIFE];
     if (!to)
         return NULL;
     if (!peer_open(p, n->status->leader_id, to->host, to->port,
                    SL_MIN(left_ms(n, deadline), (uint32_t)CONNECT_MS)))
         return p;
-    return lane == LANE_ISR && peer_up(life) && !SL_CANARY(ISR_NEEDS_CONNECTION) ? life : NULL;
+    return lane == LANE_ISR && peer_up(heartbeats) && !SL_CANARY(ISR_NEEDS_CONNECTION) ? heartbeats : NULL;
 }
 
-// -EAGAIN: another try may do better.
+// Returns -EAGAIN if another attempt may succeed.
 static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
 {
     const struct route *route = route_of(a->api);
@@ -130,9 +142,11 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
     if (connects && lane == LANE_LIFE) {
         history_note_connection(n);
         if (a->api == KEY_BROKER_REGISTRATION && node_admitted(n))
-            return -ESTALE; // its progress may vouch for the history of the last connection's quorum (history.c)
+            // The progress in this request may vouch for the history of the previous connection's quorum (history.c).
+            return -ESTALE;
     }
-    if (p != &n->lanes[lane]) // a timeout breaks the connection, and must not do so sooner than a heartbeat's
+    // A timeout breaks a borrowed connection too, so it must not come sooner than a heartbeat's own timeout.
+    if (p != &n->lanes[lane])
         deadline = node_in(n, CONNECT_MS);
     publish_versions(n, p);
     int rc = peer_ask(p, a->api, a->request, a->response, a->arena, left_ms(n, deadline));
@@ -182,14 +196,16 @@ enum {
     META_HAND_OVER = MSG_OP(SVC_META, 105), // struct meta_ask *, whose response is a struct node_hand_overs
 };
 
-enum { FORWARDED_MAX = 8192 }; // each has a fiber, which takes two of the process's memory mappings
+// While the node has this many fibers, requests from network threads fail with -ETIMEDOUT. Each fiber takes two of the process's memory
+// mappings.
+enum { FORWARDED_MAX = 8192 };
 
 struct errand {
     struct node *n;
-    uint32_t from;
-    uint16_t op;
-    enum service_kind kind;
-    void *req;
+    uint32_t from;          // the caller's reactor
+    uint16_t op;            // META_ASK, META_ALLOC_PIDS, or one of the messages above
+    enum service_kind kind; // the service that gets the reply
+    void *req; // a struct meta_pids for META_ALLOC_PIDS, else a struct meta_ask; the caller owns it
 };
 
 static void ask_for_service(struct node *n, struct meta_ask *a)
@@ -221,6 +237,7 @@ static void errand_fiber(void *arg)
     fiber_wait_done(&e.n->fibers);
 }
 
+// Starts an errand on the controller's reactor, or takes its reply on the caller's reactor.
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
 {
     void *req = (void *)(uintptr_t)msg->u[0]; // NOLINT(performance-no-int-to-ptr): messages carry pointers
@@ -245,6 +262,7 @@ bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg
     return true;
 }
 
+// Fiber, on any reactor. Sends an errand to the node, and waits for the reply.
 static void errand_wait(struct reactor *r, uint16_t op, struct meta_ask *a)
 {
     const struct meta *m = meta_on(r);

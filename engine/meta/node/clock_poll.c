@@ -1,7 +1,11 @@
-// A node asks the voters and some brokers for their clocks (engine/base/steady_clock.h). Steady clocks do not leap, so a poll
-// a minute suffices while the wall clock is trusted.
+// Polls the clocks of the voters and of some brokers, so that this node notices a jump of its own wall clock before data expires by it.
+// engine/base/steady_clock.h compares the readings.
 //
-// Kafka's nodes do not report theirs. If such a node is the active controller, DescribeQuorum shows its time.
+// A poll asks all targets in parallel, each in its own fiber and on a new connection, with a DescribeConfigs request. Steady clocks do
+// not jump, so one poll a minute suffices while the wall clock is trusted; otherwise there is one every 5 s. Kafka's nodes do not report
+// their clocks, but if such a node is the active controller, DescribeQuorum shows its time.
+//
+// A node that fails or responds too late is left out. If that leaves no majority, the poll is discarded and repeated with a backoff.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/base/must.h"
@@ -14,29 +18,34 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-enum { LOOK_MS = 1000, FIRST_LOOK_MS = 200, DOUBT_MS = 5000, CALM_MS = 60000 };
-enum { TIMEOUT_MS = 2500 }; // also a reading's largest error: half of the smallest tolerance
+// The pause between checks whether a poll is due, and the same before the first poll. Then the time between polls while the clock is not
+// trusted or the targets have changed, and otherwise.
+enum { LOOK_MS = 1000, FIRST_LOOK_MS = 200, UNSURE_MS = 5000, CALM_MS = 60000 };
+// The timeout is also the largest error of a reading, so it is half of the smallest tolerance.
+enum { TIMEOUT_MS = 2500 };
 
 struct target {
     struct raft_node at;
     enum peer_kind kind;
 };
 
-struct question {
+// The request to one node, and its result.
+struct clock_request {
     struct node *n;
     struct target to;
     struct peer peer;
-    bool responded, has_clock;
-    struct clock_peer clock;
+    bool responded, has_clock; // it responded in time; the response had its clock
+    struct clock_peer clock;   // its steady and wall clocks minus this node's monotonic clock, in ms
 };
 
 struct clock_poll {
     struct fiber_wait all;
     uint32_t count;
-    struct question questions[];
+    struct clock_request requests[];
 };
 
-static int ask_quorum_leader(struct question *q, struct arena *a, struct node_clock *out)
+// Reads the clock of a Kafka controller: in DescribeQuorum, the leader's own LastCaughtUpTimestamp is its current time.
+static int ask_quorum_leader(struct clock_request *q, struct arena *a, struct node_clock *out)
 {
     struct kp_describe_quorum_request_partition_data part = {0};
     struct kp_describe_quorum_request_topic_data topic = {KP_STR_LIT(META_TOPIC_NAME), &part, 1};
@@ -56,9 +65,9 @@ static int ask_quorum_leader(struct question *q, struct arena *a, struct node_cl
     return 0;
 }
 
-static void question_fiber(void *arg)
+static void request_fiber(void *arg)
 {
-    struct question *q = arg;
+    struct clock_request *q = arg;
     struct meta *m = q->n->m;
     struct node_clock_query query;
     struct node_clock theirs = {0};
@@ -90,7 +99,7 @@ static bool is_wanted(const struct node *n, const struct target *v, uint32_t cou
     return id != n->m->id.node_id && count < STEADY_PEERS_MAX;
 }
 
-// A dedicated controller may have no credentials for the brokers' listener.
+// Chooses the voters and, on a broker, the unfenced brokers. A dedicated controller may have no credentials for the brokers' listener.
 static uint32_t choose_targets(const struct node *n, struct target v[STEADY_PEERS_MAX])
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -111,24 +120,24 @@ static uint32_t choose_targets(const struct node *n, struct target v[STEADY_PEER
     return count;
 }
 
-// The result counts only if this node and those that respond are a majority. Returns whether it does.
+// Fiber. Returns whether this node and those that responded are a majority of all that took part. Only then is the result used.
 static bool poll_clocks(struct node *n, const struct target *targets, uint32_t count)
 {
-    struct clock_poll *p = must_have(calloc(1, sizeof(*p) + count * sizeof(*p->questions)));
+    struct clock_poll *p = must_have(calloc(1, sizeof(*p) + count * sizeof(*p->requests)));
     struct clock_peer clocks[STEADY_PEERS_MAX] = {0};
     uint32_t responded = 0, known = 0;
     n->clock_poll = p;
     p->count = count;
     for (uint32_t i = 0; i < count; i++) {
-        struct question *q = &p->questions[i];
+        struct clock_request *q = &p->requests[i];
         q->n = n;
         q->to = targets[i];
         peer_init(&q->peer, n->m->r, n->m->cfg, q->to.kind, "sluice-clock");
         fiber_wait_add(&p->all, 1);
-        (void)must_have(fiber_spawn(n->m->r, question_fiber, q, 0));
+        (void)must_have(fiber_spawn(n->m->r, request_fiber, q, 0));
     }
     fiber_wait(&p->all);
-    for (const struct question *q = p->questions; q < p->questions + count; q++) {
+    for (const struct clock_request *q = p->requests; q < p->requests + count; q++) {
         responded += q->responded;
         if (q->responded && q->has_clock)
             clocks[known++] = q->clock;
@@ -154,7 +163,7 @@ void clock_poll_fiber(void *node)
         uint32_t count = choose_targets(n, targets);
         bool calm = expiry_clock_status(n->m->r).state == CLOCK_TRUSTED && count == polled_count;
         bool due = !polled_at || count > polled_count ||
-                   node_past(n, polled_at + (calm ? CALM_MS : DOUBT_MS) * NODE_MS);
+                   node_past(n, polled_at + (calm ? CALM_MS : UNSURE_MS) * NODE_MS);
         // Before it knows the quorum, a node might take itself for the only one.
         if (!due || n->m->image->pub.controller_id < 0 || !raft_voters(n->raft, voters)) {
             node_pause(n, polled_at ? LOOK_MS : FIRST_LOOK_MS);
@@ -163,7 +172,7 @@ void clock_poll_fiber(void *node)
             polled_count = count;
         } else {
             node_pause(n, retry_ms);
-            retry_ms = SL_MIN(2 * retry_ms, (int64_t)DOUBT_MS);
+            retry_ms = SL_MIN(2 * retry_ms, (int64_t)UNSURE_MS);
         }
     }
     fiber_wait_done(&n->fibers);
@@ -172,5 +181,5 @@ void clock_poll_fiber(void *node)
 void clock_poll_stop(struct node *n)
 {
     for (uint32_t i = 0; n->clock_poll && i < n->clock_poll->count; i++)
-        peer_shut(&n->clock_poll->questions[i].peer);
+        peer_shut(&n->clock_poll->requests[i].peer);
 }

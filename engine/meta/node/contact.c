@@ -1,9 +1,13 @@
-// This file finds out whether the broker is still a member of the cluster when its image cannot say, because
-// it has lost the controller or applies no metadata.
+// Finds out whether this broker has been fenced when its metadata image cannot show that, because it has lost the controller or applies
+// no metadata. Such an image still names the broker as leader. Clients that believe it stall, and records that it acknowledges with
+// acks=1 are lost. So the broker is *suspended*: it acts as if fenced (health.membership). That happens in three cases:
 //
-// The image of such a broker goes on naming it leader. Clients that believe it stall, and what it acknowledges with acks=1 is lost.
-// So after a session without a heartbeat response it asks other brokers. If they see it as before, no controller is at work,
-// and it goes on serving.
+// 1. A heartbeat response says that it is fenced, and the image does not.
+// 2. No heartbeat has succeeded for a session timeout, and a *witness*, another broker that it then asks, no longer lists it.
+// 3. No heartbeat has succeeded for that long, no witness's host responds, and the voters have a majority without this node.
+//
+// If the witnesses still list the broker, no controller is at work, and it keeps serving. A suspension ends when the image shows the
+// broker as fenced, or is known to be current. In case 3 it also ends when any witness's host responds.
 #include "engine/meta/node/node_private.h"
 
 #include "proto/gen/describe_cluster_request.h"
@@ -57,6 +61,7 @@ void contact_heartbeat(struct node *n, bool responded, bool fenced)
         fiber_cond_broadcast(&n->changed);
 }
 
+// Returns whether a session timeout has passed since the last heartbeat response.
 static bool is_lost(const struct node *n)
 {
     return n->contact.heard_at && node_past(n, n->contact.heard_at + node_session_ns(n));
@@ -70,23 +75,25 @@ bool contact_has_lasted(const struct node *n, uint64_t since)
 // ---- other brokers ----------------------------------------------------------------------------------------------------------
 struct witness {
     struct node *n;
-    struct fiber_wait *all;
+    struct fiber_wait *all; // counts the witnesses that have not finished
     struct peer peer;
-    struct arena arena;
-    int32_t id;
+    struct arena arena; // holds the responses
+    int32_t id;         // the witness's broker id
     struct raft_address address;
-    // A partition that this broker leads and the witness has in sync; topic "": there is none.
+    // A partition that this broker leads and whose ISR has the witness. The topic is "" if there is none.
     char topic[256];
     int32_t partition, leader_epoch;
-    bool decides; // it has such a partition, or no witness has
+    bool decides; // its response counts: it has such a partition, or no witness has one
     bool dark;    // not even its host has responded
 };
 
+// Returns the timeout of each request to a witness: a quarter of the session timeout.
 static uint32_t patience_ms(const struct node *n)
 {
     return (uint32_t)(node_session_ns(n) / 4 / NODE_MS) + 1;
 }
 
+// Returns false only if the witness responds to DescribeCluster and does not list this broker.
 static bool lists_us(struct witness *w)
 {
     const struct kp_describe_cluster_request q = {.endpoint_type = 1};
@@ -101,7 +108,8 @@ static bool lists_us(struct witness *w)
     return listed;
 }
 
-// The witness may have an image from before this broker was last unfenced. A newer leader epoch proves that it does not.
+// The witness may leave this broker out because its image is from before the broker was last unfenced. Returns whether it has a newer
+// leader epoch for the shared partition, which rules that out.
 static bool knows_successor(struct witness *w)
 {
     struct kp_offset_for_leader_epoch_request_offset_for_leader_partition part = {
@@ -129,6 +137,7 @@ static void witness_fiber(void *arg)
     fiber_wait_done(w->all);
 }
 
+// Stores in `w` a partition that this broker leads with `broker` in its ISR. Returns false if there is none.
 static bool find_shared(const struct meta_image *img, int32_t broker, struct witness *w)
 {
     for (uint32_t i = 0; i < img->topics_n; i++)
@@ -144,7 +153,8 @@ static bool find_shared(const struct meta_image *img, int32_t broker, struct wit
     return false;
 }
 
-// Adds this broker's followers, or the other brokers, to the `count` that are there. Returns the new count.
+// Appends witnesses to the `count` in `v`: this broker's in-sync followers if `followers`, or else the other unfenced brokers. Returns
+// the new count.
 static uint32_t add_witnesses(struct node *n, struct witness *v, uint32_t count, bool followers)
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -174,8 +184,8 @@ static bool quorum_can_do_without(const struct node *n)
     return others == all || 2 * others > all;
 }
 
-// A broker that reaches no host at all cannot tell whether it is cut off or the last one. The first is far more likely, and serving
-// on would lose records then. A refused connection shows that the network works.
+// Fiber. Asks all witnesses in parallel. A broker that reaches no host at all cannot tell whether it is isolated or the last one running.
+// Isolation is far more likely, and serving on would then lose records. A refused connection shows that the network works.
 static void ask_witnesses(struct node *n)
 {
     struct witness *v = calloc(WITNESSES_MAX, sizeof(*v));
@@ -212,7 +222,8 @@ void contact_stop(struct node *n)
 }
 
 // ---- the fiber --------------------------------------------------------------------------------------------------------------
-// The controller unfences a broker at its first heartbeat, when the image may still show the old leaderships.
+// Fiber. An unfenced heartbeat response is not enough to resume: the controller unfences a broker at its first heartbeat, when the image
+// may still show the old leaderships.
 static bool image_is_current(struct node *n)
 {
     const struct contact *c = &n->contact;

@@ -1,6 +1,10 @@
-// Besides heartbeats, a node sends the active controller the directories of its replicas (KIP-858) and its
-// own registration as a controller (KIP-919), until the metadata shows them. And what it is asked for:
-// producer ids (KIP-730).
+// Builds the requests that a node sends to the active controller besides the broker's registration, heartbeats and ISR changes:
+// - AssignReplicasToDirs (KIP-858), for replicas whose directory in the metadata is not the one that identity.c wants there;
+// - ControllerRegistration (KIP-919), if this node is a controller;
+// - AllocateProducerIds (KIP-730), when a caller needs a block of ids.
+//
+// One fiber sends the first two. It ignores the responses, and repeats the requests until the metadata image shows their effect, with
+// pauses from 100 ms to 5 s. AllocateProducerIds returns its error to the caller.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/config/controller_listeners.h"
@@ -19,7 +23,8 @@
 #include <stdlib.h>
 
 enum { ASK_MS = 5000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 5000, IDLE_MS = 60000 };
-enum { ASSIGNMENTS_MAX = 2250 }; // of a request: upstream's controller takes no more
+// The most partitions in one request that Kafka's controller accepts.
+enum { ASSIGNMENTS_MAX = 2250 };
 
 void requests_alloc_pids(struct node *n, struct meta_pids *p)
 {
@@ -36,6 +41,7 @@ void requests_alloc_pids(struct node *n, struct meta_pids *p)
 }
 
 // ---- directories ------------------------------------------------------------------------------------------
+// The arrays of one AssignReplicasToDirs request.
 struct assignments {
     struct kp_assign_replicas_to_dirs_request_directory_data dirs[PLACES_MAX];
     struct kp_assign_replicas_to_dirs_request_topic_data topics[ASSIGNMENTS_MAX];
@@ -43,6 +49,7 @@ struct assignments {
     int32_t dirs_n, topics_n, parts_n;
 };
 
+// Adds the topic's partitions that have to be assigned to `place`, which is an index into identity.places, the table of directory ids.
 static void add_topic(struct node *n, struct assignments *a, const struct meta_topic *t, uint32_t place)
 {
     const struct held *h = reconcile_topic(n, t);
@@ -57,8 +64,8 @@ static void add_topic(struct node *n, struct assignments *a, const struct meta_t
             .topic_id = t->id, .partitions = &a->parts[first], .partitions_n = a->parts_n - first};
 }
 
-// These two return whether there was something to tell.
-static bool tell_directories(struct node *n)
+// Returns whether there was something to send. Nothing is sent while an image is being prepared or sluice.doubt is out of date.
+static bool send_assignments(struct node *n)
 {
     const struct meta *m = n->m;
     const struct meta_image *img = &m->image->pub;
@@ -101,7 +108,7 @@ static struct kp_controller_registration_request_listener listener_at(const stru
                                                                 .security_protocol = (int16_t)l->protocol};
 }
 
-// First the one that nodes use. DescribeCluster on any of the others names the controllers that have registered it.
+// The listener that nodes use comes first. DescribeCluster on any other listener names the controllers that have registered that one.
 static uint32_t fill_listeners(const struct config *cfg,
                                struct kp_controller_registration_request_listener *out)
 {
@@ -118,7 +125,8 @@ static uint32_t fill_listeners(const struct config *cfg,
     return n;
 }
 
-static bool tell_controller(struct node *n)
+// Registers this run of the controller, unless the image has it already. Returns whether a request was sent.
+static bool register_controller(struct node *n)
 {
     const struct meta *m = n->m;
     const struct meta_image *img = &m->image->pub;
@@ -158,14 +166,14 @@ void requests_fiber(void *node)
     meta_random_id(n->m, &n->m->incarnation);
     while (!node_leaving(n)) {
         int64_t published = n->published;
-        bool told = tell_controller(n);
-        told |= tell_directories(n);
-        if (told)
+        bool sent = register_controller(n);
+        sent |= send_assignments(n);
+        if (sent)
             node_pause(n, pause);
         else
             fiber_cond_wait(&n->changed, node_in(n, IDLE_MS));
-        // New replicas wait for this: it slows down only while nothing comes of it.
-        pause = told && published == n->published ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
+        // New replicas wait for their assignment, so the pause grows only while the metadata does not advance.
+        pause = sent && published == n->published ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
     }
     fiber_wait_done(&n->fibers);
 }

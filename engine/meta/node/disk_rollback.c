@@ -1,14 +1,18 @@
-// This file detects that the broker's disk went back in time, as a restored snapshot does. Nothing on such a
-// disk tells.
+// Detects that the broker's disk was rolled back, as by restoring a snapshot. Nothing on such a disk shows that, but a leader can.
 //
-// Every replica in sync or eligible has all that lies below the high watermark. So one that is told of a higher one has lost records,
-// unless it was taken out meanwhile. That is the usual case, and only an image that is newer than the leader's answer excludes it.
+// Every replica in the ISR or the ELR has all records below the high watermark. So a follower that receives a high watermark above its
+// own log end has lost records, unless it has been removed from those sets meanwhile, which is the usual case. To tell the two apart,
+// rollback_settle waits for a metadata image that is newer than the leader's response. If the partition is unchanged there, it sets
+// node.went_back, and lifecycle.c registers the broker again as one that may have lost records.
+//
+// If no such image comes in time, nothing is concluded.
 #include "engine/meta/node/node_private.h"
 
+// How long to wait for a current image.
 enum { IMAGE_MS = 5000 };
 
-// The protocol has no such read, so it asks for a block of producer ids: every controller commits a record for that, and the state
-// shows when it has arrived.
+// The protocol has no request for the committed end of the metadata, so this asks for a block of producer ids. Every controller commits a
+// record for that. Once the state has that record, it also has everything that was committed before the call.
 bool node_await_present(struct node *n)
 {
     struct meta_pids block = {0};

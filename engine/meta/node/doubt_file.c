@@ -1,3 +1,8 @@
+// Reads and writes sluice.doubt, the text file in which a cluster node lists its *doubts*: mostly logs that may have lost records.
+// doubt_file.h has the format.
+//
+// The file is always read and replaced whole, and is removed when the list is empty. If it is malformed or too large, the load logs a
+// warning and assumes the worst, that every log may be short. I/O errors are returned to the caller.
 #include "engine/meta/node/doubt_file.h"
 
 #include "engine/base/log.h"
@@ -10,8 +15,10 @@
 #include <stdio.h>
 #include <string.h>
 
+// The longest line, the largest file, and the number of fields in a line.
 enum { LINE_BYTES = 400, FILE_BYTES = 256 << 20, FIELDS = 4 };
 
+// Indexed by enum doubt_kind.
 static const char *const KINDS[DOUBT_KINDS] = {"short", "at", "give-up", "unsynced", "partial"};
 
 void doubts_add(struct doubts *list, const struct doubt *d)
@@ -55,6 +62,7 @@ static bool parse_id(const char *text, struct sl_uuid *out)
     return !sl_uuid_from_text(text, strlen(text), out) && !sl_uuid_is_zero(out);
 }
 
+// Parses the TOPIC field. d->topic then points into `text`.
 static bool parse_topic(const char *text, struct doubt *d)
 {
     if (!strncmp(text, "id:", strlen("id:")))
@@ -65,6 +73,7 @@ static bool parse_topic(const char *text, struct doubt *d)
     return topic_name_ok(d->topic, strlen(d->topic));
 }
 
+// Splits `line` in place, and fills the zeroed `d`. Returns false if the line is malformed.
 static bool parse_line(char *line, struct doubt *d)
 {
     char *field[FIELDS], *end = NULL;

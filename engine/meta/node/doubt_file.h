@@ -1,8 +1,9 @@
-// <metadata.log.dir>/sluice.doubt stores what a cluster node knows about its replicas and the metadata does
-// not show yet.
+// <metadata.log.dir>/sluice.doubt stores what a cluster node knows about its replicas and the metadata does not show yet. Each entry is a
+// *doubt*: most say that a log may have lost records, so that its replica must not be elected. Recovery and the operator add entries;
+// identity.c acts on them, and removes them once the metadata shows the same.
 //
-// The file is text and is replaced durably. It does not exist while there is nothing to say. The first line is the format, 1. Every
-// other line is `KIND DIRECTORY TOPIC PARTITION`:
+// The file is text and is replaced durably. It does not exist while there are no entries. The first line is the format, 1. Every other
+// line is `KIND DIRECTORY TOPIC PARTITION`:
 //
 //   KIND       short     the log in that directory may lack records, or is missing from it
 //              unsynced  that log may lack records that it had cached (write.caching), and no others
@@ -20,11 +21,12 @@
 #include "engine/base/uuid.h"
 
 enum doubt_kind { DOUBT_SHORT, DOUBT_AT, DOUBT_GIVE_UP, DOUBT_UNSYNCED, DOUBT_PARTIAL, DOUBT_KINDS };
+// One line of the file.
 struct doubt {
     enum doubt_kind kind;
-    struct sl_uuid dir;      // zero: any
-    struct sl_uuid topic_id; // zero: by name
-    const char *topic;       // NULL, with a zero id: all partitions
+    struct sl_uuid dir;      // a directory.id; zero: any directory
+    struct sl_uuid topic_id; // zero: `topic` names the topic
+    const char *topic;       // the topic's name; NULL with a zero id: all partitions of all topics
     int32_t partition;
 };
 // A zeroed list is empty. The list owns its topic names.
@@ -33,14 +35,19 @@ struct doubts {
     uint32_t n, cap;
 };
 
-// These do no I/O, and panic on lack of memory.
-void doubts_add(struct doubts *list, const struct doubt *d); // copies the name
-void doubts_free(struct doubts *list);                       // it is empty afterwards
+// These four functions do no I/O, and panic on lack of memory.
+
+// Appends a copy of `d`, including its topic name.
+void doubts_add(struct doubts *list, const struct doubt *d);
+// Frees the entries, and leaves an empty list.
+void doubts_free(struct doubts *list);
+// Appends the file's text to `out`.
 void doubts_print(const struct doubts *list, struct sbuf *out);
-// Adds the entries of a NUL-terminated text. 0, or -EBADMSG after it has added those before the damage.
+// Adds the entries of a NUL-terminated text. Returns 0, or -EBADMSG at the first malformed line; earlier entries stay in the list.
 int doubts_parse(const char *text, struct doubts *list);
 
-// Fibers; 0 or -errno. `dir` is the metadata log's directory. A damaged file counts as "every log may be short".
+// Call these in a fiber. They return 0 or -errno. `dir` is the metadata log's directory. A missing file has no entries, and a corrupt
+// file is loaded as the one entry "every log may be short". Storing an empty list removes the file.
 int doubts_load(const char *dir, struct doubts *list);
 int doubts_store(const char *dir, const struct doubts *list);
 

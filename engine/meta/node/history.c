@@ -1,12 +1,18 @@
-// A topic that a snapshot lacks was deleted only if the quorum that wrote the snapshot once had it. Offsets and epochs do not show that,
-// because a quorum that was restored or recovered reaches them again.
+// Decides whether a topic that a fetched metadata snapshot lacks was really deleted. If so, reconcile.c deletes its logs. Without proof
+// they are only renamed to -stray, because a quorum that has lost its metadata must not take the data with it.
 //
-// This broker's registration does. It has a random incarnation id and the progress, which takes a random step with each report of
-// appends (progress.c). A snapshot that has the last registration of this node's log descends from that log up to the last report.
-// A topic that existed at a report is *witnessed*. The node's own snapshot does not tell which came first.
+// The topic was deleted only if the quorum that wrote the snapshot once had it. Offsets and epochs do not show that, because a restored
+// or recovered quorum reaches them again. This broker's registration does. It has a random incarnation id and the *progress*, a counter
+// that takes a random step with each *report*, a repeated registration after appends (progress.c). So:
 //
-// The node's log may itself join two histories, if a restored quorum had reached its epoch and offset when it connected. So a report counts
-// only if the quorum has named each topic on the node's disks since then, as it does when a replica rejoins its ISR.
+// 1. A topic that existed at a report is *witnessed*. A report within the node's own snapshot witnesses nothing, because a snapshot does
+//    not show which came first.
+// 2. A fetched snapshot that has the last registration of this node's log descends from that log, at least up to the last report.
+// 3. A witnessed topic that such a snapshot lacks was deleted.
+//
+// The node's log may itself join two histories, if a restored quorum had reached the log's epoch and offset when the node connected. So a
+// report *counts* only if the quorum has named each topic on the node's disks since that connection, as it does when a replica rejoins
+// its ISR. Until then the topic is *inherited*. The low bits of the progress say whether a report counts.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/meta/replica_needs.h"
@@ -15,7 +21,9 @@
 #include "proto/gen/register_broker_record.h"
 #include "proto/gen/topic_record.h"
 
-enum { WITNESS_UNIT = 64 }; // the progress of a report that counts is a multiple of this
+// The progress of a report that counts is a multiple of this. That of any other report is 2 more.
+enum { WITNESS_UNIT = 64 };
+// Each report takes the progress to the next multiple of this, plus a random part.
 enum { STEP = 1 << 20 };
 
 static bool has_inherited_log(const struct node *n)
@@ -27,7 +35,7 @@ static bool has_inherited_log(const struct node *n)
     return false;
 }
 
-// The random part is less than a step. So the first report after a start passes one that another copy of the disk has left unsent.
+// The random part is less than a step. So the first report after a start exceeds any that another copy of the disk has left unsent.
 int64_t history_next_report(const struct node *n, int64_t last)
 {
     uint32_t random;
@@ -36,7 +44,7 @@ int64_t history_next_report(const struct node *n, int64_t last)
     return next - next % WITNESS_UNIT + 2;
 }
 
-// Only the first attempt can count, since a controller refuses a value that goes back.
+// Only the first attempt to send a value can count, since a controller refuses a progress that decreases.
 int64_t history_report_to_send(const struct node *n)
 {
     const struct progress *x = &n->progress;
@@ -51,8 +59,8 @@ void history_note_connection(struct node *n)
         h->inherited = true;
 }
 
-// Returns whether it is a new report that counts. One that is repeated was there before the topics in between.
-// Releases up to 0.6.0 count in twos, and prove nothing.
+// Notes this broker's registration, and returns whether it is a new report that counts. A repeated report does not, since it is older
+// than the topics that were created in between. Releases up to 0.6.0 raise the progress in steps of two, which proves nothing.
 static bool note_registration(struct node *n, struct history_mark mark)
 {
     if (mark.progress <= n->history.last.progress)
@@ -82,6 +90,7 @@ static void note_stored_registration(struct node *n, const struct kp_register_br
         h->witnessed = h->created;
 }
 
+// Takes one record of the stored log, for history_load.
 static void on_stored(void *node, const uint8_t *p, size_t len, bool in_snapshot)
 {
     struct node *n = node;
@@ -97,8 +106,8 @@ static void on_stored(void *node, const uint8_t *p, size_t len, bool in_snapshot
         note_stored_registration(n, &broker, in_snapshot);
 }
 
-// The loader would not do: a fetched snapshot may replace the log before that has read it, and after a crash the last registration is
-// not known to be committed. An error only leaves less to be proven.
+// Scans the stored log itself, rather than relying on loader.c: a fetched snapshot may replace the log before the loader has read it, and
+// after a crash the last registration is not known to be committed. A read error only means that fewer deletions can be proven.
 void history_load(struct node *n)
 {
     n->history.stored_end = n->status->high_watermark;
@@ -115,6 +124,7 @@ static struct history_mark current_mark(const struct node *n)
              : (struct history_mark){0};
 }
 
+// The state now holds a fetched snapshot. If that continues this node's history, marks the witnessed topics that it lacks as deleted.
 static void judge_fetched_snapshot(struct node *n)
 {
     const struct history_mark was = n->history.last, is = current_mark(n);
@@ -151,6 +161,7 @@ void history_end_snapshot(struct node *n)
     n->history.snapshot_end = 0;
 }
 
+// The present quorum has named this topic, so the topic is no longer inherited.
 static void note_partition_change(struct node *n, const uint8_t *p, size_t len)
 {
     struct kp_partition_change_record r;

@@ -1,15 +1,29 @@
-// This file applies the rule of verdict.h to this node's replicas, and keeps sluice.doubt (doubt_file.h).
+// Decides for each of this node's replicas which local copy is the replica, and whether it may be elected. verdict.h has the rule, whose
+// result is the *verdict*. This file gathers its inputs and keeps its results, in memory (struct held_part) and in sluice.doubt
+// (doubt_file.h), whose entries are *doubts*.
 //
-// Recovery writes down what it has noticed before it removes the evidence. The first image after the registration turns these entries
-// into the state of single replicas. From then on the file repeats that state, until the metadata shows it.
+// 1. Recovery stores the losses that it finds in sluice.doubt, before it removes their evidence (node_note_doubts).
+// 2. Before the broker registers, the replicas are reviewed. If one may be reported as lost, the broker takes a new epoch.
+// 3. The first image after the registration turns the entries into the state of single replicas (identity_apply_notes).
+// 4. For each image that changes a topic, reconcile.c calls identity_judge, and creates or removes logs by the result.
+//    controller_requests.c sends the controller the directory that identity_wanted_place names.
+// 5. sluice.doubt repeats each replica's state until the metadata shows it, so that a crash forgets nothing.
+//
+// A *place* is an index into the table of directory ids that can be assigned to a replica. A *pin* is a place that overrides the one in
+// the metadata. A *marked* replica is assigned to its directory's unsynced id, so that no controller elects it. It *resumes* by naming
+// the real directory again. A *stray* is a log that was renamed to -stray. If version_partition() < 1, metadata.version is below 3.7-IV2,
+// and the metadata names no directories.
+//
+// If sluice.doubt cannot be written, even with the metadata log's reserve of space, the node stops.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/shard/background/move.h"
 
-enum { LOGGED_MAX = 100 }; // replicas, for one image
+// The most verdicts that are logged for one image.
+enum { LOGGED_MAX = 100 };
 
-// The place of a replica that waits for a stray. To controllers and older releases it is a missing directory, so the replica stays
-// eligible and is not elected. As text it is straystraystraystray0A.
+// The directory id of a replica that waits for a stray to be put back. To controllers and older releases it is a missing directory, so
+// the replica stays eligible but is not elected. As text it is straystraystraystray0A.
 static const struct sl_uuid STRAY_DIR = {
     {0xb2, 0xda, 0xda, 0xca, 0xcb, 0x6b, 0x6b, 0x2b, 0x2d, 0xad, 0xac, 0xac, 0xb6, 0xb6, 0xb2, 0xd0}};
 
@@ -23,6 +37,7 @@ void identity_init(struct node *n)
         k->places[k->places_n++] = n->m->id.dirs[i].id;
 }
 
+// Returns the place of `id`, and adds it if it is new. Returns PLACE_NONE if the table is full.
 static uint8_t place_of(struct node *n, const struct sl_uuid *id)
 {
     struct identity *k = &n->identity;
@@ -41,7 +56,7 @@ static bool stands_for(const struct sl_uuid *unsynced, const struct sl_uuid *dir
     return sl_uuid_eq(&id, unsynced);
 }
 
-// The metadata's directory, or the one of this node that its unsynced id stands for.
+// Returns the replica's directory id in the metadata. An unsynced id is resolved to the directory of this node that it stands for.
 static const struct sl_uuid *assigned_id(const struct node *n, const struct meta_partition *p)
 {
     for (uint32_t i = 0; i < n->m->id.dirs_n; i++)
@@ -50,14 +65,17 @@ static const struct sl_uuid *assigned_id(const struct node *n, const struct meta
     return &p->directory;
 }
 
+// Returns the directory id by which the replica is judged: its pin, unless the metadata says LOST, or else the assigned id.
 static const struct sl_uuid *named_id(const struct node *n, const struct meta_partition *p,
                                       const struct held_part *x)
 {
-    if (x && x->copies && !x->pin && sl_uuid_eq(&p->directory, &STRAY_DIR)) // the operator has put it back
+    // The replica was waiting for a stray, and the operator has put that log back.
+    if (x && x->copies && !x->pin && sl_uuid_eq(&p->directory, &STRAY_DIR))
         return &n->m->id.dirs[x->dir].id;
     return x && x->pin && !dir_is(&p->directory, DIR_LOST) ? &n->identity.places[x->pin] : assigned_id(n, p);
 }
 
+// Returns the number of the online directory with that id, or NAMED_*.
 static int named_dir(const struct meta *m, const struct sl_uuid *id)
 {
     if (dir_is(id, DIR_LOST))
@@ -82,19 +100,21 @@ static bool led_last(const struct node *n, const struct meta_partition *p)
     return meta_ids_have(p->last_known_elr, p->last_known_elr_n, n->m->id.node_id);
 }
 
+// Returns whether a reassignment is still adding all other replicas.
 static bool is_only_original(const struct node *n, const struct meta_partition *p)
 {
     return p->replicas_n - p->adding_n == 1 && !meta_ids_have(p->adding, p->adding_n, n->m->id.node_id) &&
            !SL_CANARY(ADDED_REPLACES_ORIGINAL);
 }
 
-// Whether it may have records that no other replica has.
+// Returns whether this replica may have records that no other replica has.
 static bool is_needed(const struct node *n, const struct meta_partition *p)
 {
     return is_electable(n, p) || led_last(n, p) || is_only_original(n, p);
 }
 
-// The others may have removed tombstones and transaction markers while this copy was not a replica.
+// Returns whether a compacted log may be left over from an earlier assignment. The other replicas may have removed tombstones and
+// transaction markers while this copy was not a replica.
 static bool predates_assignment(const struct node *n, const struct meta_topic *t,
                                 const struct meta_partition *p, const struct held_part *x)
 {
@@ -113,6 +133,7 @@ static int store_list(struct node *n, const struct doubts *list)
     return rc;
 }
 
+// Adds the entries of sluice.doubt that describe one replica.
 static void list_part(const struct node *n, const struct held *h, uint32_t index, struct doubts *list)
 {
     const struct held_part *x = &h->parts[index];
@@ -160,7 +181,8 @@ int node_note_doubts(struct meta *m, const struct doubts *found, char *err, size
 {
     struct doubts *noted = &m->node->identity.noted;
     uint32_t before = noted->n;
-    for (uint32_t i = 0; i < found->n; i++) { // a start that failed has noted the same, in the same order
+    // Skips duplicates. A failed startup has noted the same entries in the same order, so the search begins at the same index.
+    for (uint32_t i = 0; i < found->n; i++) {
         uint32_t at = 0;
         while (at < before && !same_doubt(&noted->v[(i + at) % before], &found->v[i]))
             at++;
@@ -174,7 +196,7 @@ int node_note_doubts(struct meta *m, const struct doubts *found, char *err, size
 }
 
 // ---- from entries to replicas -----------------------------------------------------------------------------
-// An entry about one directory says nothing of a replica that is in another.
+// Returns whether the entry applies to the replica. An entry about one directory says nothing about a replica that is in another.
 static bool concerns(const struct node *n, const struct doubt *d, const struct meta_partition *p,
                      const struct held_part *x)
 {
@@ -182,7 +204,7 @@ static bool concerns(const struct node *n, const struct doubt *d, const struct m
     int named = named_dir(n->m, id), dir = named_dir(n->m, &d->dir);
     if (sl_uuid_is_zero(&d->dir) || sl_uuid_eq(&d->dir, id))
         return true;
-    // The replica is assigned to a missing directory on suspicion. It may just as well have been removed from this one.
+    // The replica is pinned to a missing directory on suspicion only. Its log may just as well have been removed from this one.
     if (named == NAMED_MISSING && sl_uuid_eq(&d->dir, assigned_id(n, p)) && !SL_CANARY(REMOVED_IS_MOVED))
         return true;
     if (d->kind == DOUBT_GIVE_UP || (named >= 0 && x->copies >> named & 1))
@@ -191,16 +213,18 @@ static bool concerns(const struct node *n, const struct doubt *d, const struct m
            (x->copies >> dir & 1 || (dir_is(id, DIR_MIGRATING) && !x->copies));
 }
 
-// Neither the topic's settings nor the ISR can excuse a flag. Caching may have been turned off before the records were written, and a
-// proposal to add the replica to the ISR may still be under way.
+// Returns whether a caching flag, which says that the log may have had records only in memory, counts. Outside of canaries it always
+// does. The topic's settings cannot excuse it, because caching may have been turned off before the records were written. Nor can the ISR,
+// because a proposal to add the replica may still be in flight.
 static bool flag_counts(const struct node *n, const struct meta_topic *t, uint32_t index)
 {
     return (!SL_CANARY(CACHING_BY_SETTINGS) || t->config->write_caching) &&
            (!SL_CANARY(UNSYNCED_ONLY_IF_IN_SYNC) || is_electable(n, &t->partitions[index]));
 }
 
-// The repair fills a gap in place. That would bring deleted keys back into a compacted log, and a tiered one needs few local records.
-// A log that has lost its end too may have rebuilt its producer state across the gap. Those three are replaced instead.
+// Applies an entry about a log that lacks segments. Normally the repair fills the gap in place. Three kinds of log are replaced instead:
+// a compacted one, where that would bring deleted keys back; a tiered one, which needs few local records; and one that has also lost its
+// end, and may have rebuilt its producer state across the gap.
 static void apply_partial(struct node *n, const struct doubt *d, const struct meta_topic *t, uint32_t index,
                           struct held_part *x)
 {
@@ -227,7 +251,7 @@ static void apply_to(struct node *n, const struct doubt *d, const struct meta_to
         x->pin = place_of(n, &d->dir);
         x->pin_stored = true;
     } else if (version_partition(n->m) < 1 && d->kind != DOUBT_GIVE_UP) {
-        // These records cannot express a doubt. A replica that waits for a stray is stored as unsynced.
+        // This metadata.version cannot express a doubt. A replica that waits for a stray is stored as unsynced.
         x->lost_its_id |= d->kind == DOUBT_SHORT || d->kind == DOUBT_UNSYNCED;
     } else if (d->kind == DOUBT_PARTIAL) {
         apply_partial(n, d, t, index, x);
@@ -238,6 +262,7 @@ static void apply_to(struct node *n, const struct doubt *d, const struct meta_to
     }
 }
 
+// Applies an entry to each replica that it names.
 static void apply(struct node *n, const struct meta_image *img, const struct doubt *d)
 {
     if (!sl_uuid_is_zero(&d->topic_id))
@@ -260,8 +285,8 @@ void identity_apply_notes(struct node *n, const struct meta_image *img)
     doubts_free(&k->noted);
 }
 
-// A stray without an id may be an earlier topic's, unless this one's log is missing. One with the id counts unless a later log has
-// gone missing, as after a replacement, and other replicas may have more.
+// A stray without a topic id may be from an earlier topic of that name, so it counts only if this replica's log is missing. A stray with
+// the id counts unless a later log has gone missing, as after a replacement, and other replicas may have more.
 bool identity_await_stray(struct node *n, const struct meta_topic *t, uint32_t index, bool has_id)
 {
     if (!reconcile_is_ours(n, t, index) || SL_CANARY(ONLY_COPY_SET_ASIDE))
@@ -271,20 +296,21 @@ bool identity_await_stray(struct node *n, const struct meta_topic *t, uint32_t i
     int named = named_dir(n->m, named_id(n, p, x));
     bool waits = sl_uuid_eq(named_id(n, p, x), &STRAY_DIR);
     bool may_be_only = is_needed(n, p) && (has_id || x->is_short);
-    if ((has_id && x->is_short) || version_partition(n->m) < 1) // there no log counts as short
+    // Without directories in the metadata, no log counts as short.
+    if ((has_id && x->is_short) || version_partition(n->m) < 1)
         may_be_only = is_only_original(n, p) && (has_id || x->lost_its_id);
     if (x->copies || x->given_up || p->leader != NO_LEADER ||
         (!waits && (!may_be_only || named == NAMED_MISSING || named == NAMED_LOST)))
         return false;
     x->pin = place_of(n, &STRAY_DIR);
     x->lost_its_id |= !has_id;
-    x->unsynced = n->identity.changed =
-        true; // if it is put back, eligible replicas that may be whole come first
+    // If the stray is put back, eligible replicas that may be complete are elected first.
+    x->unsynced = n->identity.changed = true;
     return true;
 }
 
 // ---- before the registration ------------------------------------------------------------------------------
-// A directory of the last registration that is not online now; NULL: there is none.
+// Returns a directory of the last registration that is not online now, or NULL.
 static const struct sl_uuid *missing_dir(const struct node *n, const struct meta_broker *registered)
 {
     for (uint32_t i = 0; registered && i < registered->dirs_n; i++)
@@ -293,7 +319,7 @@ static const struct sl_uuid *missing_dir(const struct node *n, const struct meta
     return NULL;
 }
 
-// What the file says of a replica's place is out of date if another run has registered since.
+// Turns the file's `at` entries into pins. They are out of date, and dropped, if another run has registered since they were written.
 static void take_pins(struct node *n, const struct meta_broker *registered)
 {
     struct doubts *noted = &n->identity.noted, rest = {0};
@@ -310,8 +336,8 @@ static void take_pins(struct node *n, const struct meta_broker *registered)
     *noted = rest;
 }
 
-// A replica that is not where the metadata says may have been moved to the directory that is missing now. The registration is about to
-// forget that directory, so the replica is assigned to it. Returns whether the replica may be reported as lost.
+// Returns whether the replica may be reported as lost. A replica that is not where the metadata says may have been moved to the directory
+// `missing`. The new registration is about to drop that directory, so the replica is pinned to it.
 static bool review(struct node *n, const struct meta_topic *t, uint32_t index, const struct sl_uuid *missing)
 {
     const struct meta_partition *p = &t->partitions[index];
@@ -340,7 +366,8 @@ bool identity_before_registration(struct node *n, const struct meta_broker *regi
         return false;
     n->identity.reviewed = true;
     take_pins(n, registered);
-    for (uint32_t i = 0; i < n->identity.noted.n; i++) // these records cannot name LOST
+    // A metadata.version without directories cannot report one replica as LOST, so the whole broker counts as having lost records.
+    for (uint32_t i = 0; i < n->identity.noted.n; i++)
         n->self.whole &= version_partition(n->m) >= 1 || n->identity.noted.v[i].kind != DOUBT_SHORT;
     if (SL_CANARY(CACHING_LOSES_BROKER) && n->identity.noted.n)
         n->self.whole = false;
@@ -385,13 +412,14 @@ static struct replica_facts facts_of(const struct node *n, const struct meta_par
                               .electable = is_electable(n, p),
                               .in_sync = meta_ids_have(p->isr, p->isr_n, self),
                               .led_last = led_last(n, p)};
-    if (!f.copies && f.named == NAMED_NOTHING) // one in an offline directory must not be created again
+    // A copy in an offline directory must not be created again elsewhere.
+    if (!f.copies && f.named == NAMED_NOTHING)
         f.copies = x->copies;
     f.longest = f.copies >> x->dir & 1 || !f.copies ? x->dir : __builtin_ctz(f.copies);
     return f;
 }
 
-// A broker that is back without the replica's disk is not waited for.
+// Returns whether the replica at that index may have all records. A broker that is back without the replica's disk is not waited for.
 static bool may_be_complete(const struct node *n, const struct meta_partition *p, uint32_t replica)
 {
     const struct meta_broker *b = meta_find_broker(&n->m->image->pub, p->replicas[replica]);
@@ -399,7 +427,8 @@ static bool may_be_complete(const struct node *n, const struct meta_partition *p
            (b->fenced || meta_dir_online(b, &p->directories[replica]));
 }
 
-// How many marked replicas are to resume before this one, the last known leader first. -1: an electable one may be complete.
+// Returns how many marked replicas are to resume before this one: the last known leader first, then in the order of the replicas. Returns
+// -1 if an electable replica may be complete, so that none is to resume.
 static int place_in_line(const struct node *n, const struct meta_partition *p)
 {
     int ahead = 0;
@@ -419,6 +448,7 @@ static int place_in_line(const struct node *n, const struct meta_partition *p)
     return ahead;
 }
 
+// Counts the replicas whose broker is unfenced.
 static uint8_t serving_replicas(const struct node *n, const struct meta_partition *p)
 {
     uint32_t count = 0;
@@ -429,9 +459,10 @@ static uint8_t serving_replicas(const struct node *n, const struct meta_partitio
     return (uint8_t)SL_MIN(count, (uint32_t)UINT8_MAX);
 }
 
-// Sluice's controller elects the longest of the marked logs within a session. Other controllers do not, so the replicas take turns.
-// All count from the last return of a replica, which they see together. Otherwise two turns could coincide.
-// A broker that does not hear from the controller cannot know that nobody has resumed, so its count begins again.
+// Returns whether this marked replica may resume, in a partition where no electable replica is known to be complete. Sluice's controller
+// elects the longest of the marked logs within a session timeout. Other controllers do not, so the replicas take turns, one session
+// timeout apart. All count from the last return of a replica, which they see together; otherwise two turns could coincide. A broker that
+// has lost the controller cannot know that nobody has resumed, so its count begins again.
 static bool is_its_turn(const struct node *n, const struct meta_partition *p, const struct replica_facts *f,
                         struct held_part *x)
 {
@@ -446,8 +477,9 @@ static bool is_its_turn(const struct node *n, const struct meta_partition *p, co
            !SL_CANARY(UNSYNCED_NEVER_RESUMES);
 }
 
-// The file has the doubt whenever the mark is about to go for another reason than that the doubt has ended: the replica is assigned to a
-// missing directory, or it has resumed and another one was elected.
+// Updates `unsynced`, and so its entry in sluice.doubt. The entry is not needed while the metadata shows the mark or LOST. It is needed
+// again if the mark goes while the log may still be incomplete: the replica is assigned to a missing directory, or it has resumed and
+// another replica was elected.
 static void keep_unsynced(struct node *n, const struct meta_partition *p, struct replica_facts *f,
                           struct held_part *x)
 {
@@ -487,7 +519,8 @@ static void log_verdict(struct node *n, const struct meta_topic *t, uint32_t ind
                t->name, index);
 }
 
-// A compacted log whose history is unknown may have missed tombstones and markers that no other replica has any more.
+// Returns whether the copy is a compacted log of unknown history. It may have missed tombstones and transaction markers that no other
+// replica has any more.
 static bool is_unusable(const struct meta_topic *t, const struct held_part *x, const struct replica_facts *f)
 {
     bool own = x->own_history || has_named_copy(f);
@@ -495,6 +528,7 @@ static bool is_unusable(const struct meta_topic *t, const struct held_part *x, c
            !SL_CANARY(STALE_COPY_REJOINS);
 }
 
+// Drops the replica's doubts and its pin.
 static void forget(struct node *n, struct held_part *x)
 {
     n->identity.changed |=
@@ -509,12 +543,12 @@ void identity_forget(struct node *n, struct held_part *x)
     *x = (struct held_part){0};
 }
 
-// An assignment of an earlier run may still arrive, so a replica that waits insists on its directory.
+// An assignment of an earlier run may still reach the controller, so a replica that waits is pinned to its directory.
 static void wait_for_directory(struct node *n, const struct meta_partition *p, struct held_part *x)
 {
     if (!x->pin && !dir_is(&p->directory, DIR_LOST))
         x->pin = place_of(n, &p->directory);
-    // The metadata now shows that the log is missing. A short one could not lead when it is put back.
+    // The metadata now shows that the log is missing. If it stayed short, it could not lead when it is put back.
     if (x->lost_its_id && x->is_short && sl_uuid_eq(&p->directory, &STRAY_DIR)) {
         x->is_short = false;
         n->identity.changed = true;
@@ -525,7 +559,8 @@ static void wait_for_directory(struct node *n, const struct meta_partition *p, s
     }
 }
 
-// The file has to say the same until the metadata names the log's directory.
+// Drops the doubts of a replica that serves, but only once the metadata names the log's directory. Until then a restart has to find the
+// same entries, to come to the same verdict.
 static void keep_serving(struct node *n, const struct meta_partition *p, struct held_part *x)
 {
     const struct sl_uuid *own = &n->m->id.dirs[x->dir].id;
@@ -540,11 +575,13 @@ static uint8_t place_of_mark(struct node *n, int dir)
     return place_of(n, &id);
 }
 
+// Computes the verdict, stores it in `x`, and returns what has to happen to the copies on the disks.
 static struct identity_plan judge_anew(struct node *n, const struct meta_topic *t, uint32_t index,
                                        struct held_part *x)
 {
     const struct meta_partition *p = &t->partitions[index];
-    if (x->pin && !is_needed(n, p) && x->judged) { // it may have been reassigned away and back
+    // The replica may have been reassigned away and back, so its pin is out of date.
+    if (x->pin && !is_needed(n, p) && x->judged) {
         n->identity.changed |= x->pin_stored;
         x->pin = PLACE_NONE;
         x->pin_stored = false;
@@ -560,7 +597,7 @@ static struct identity_plan judge_anew(struct node *n, const struct meta_topic *
     bool is_replaced =
         f.has_leader && f.copies && x->partial == PLACE_FIRST_DIR + f.longest && f.named != NAMED_NOTHING;
     f.is_short = x->is_short |= is_replaced;
-    // Such a topic prefers any leader to waiting, so whatever this node has competes in the election.
+    // A topic that allows unclean elections prefers any leader to waiting, so whatever this node has competes in the election.
     f.given_up |= t->config->unclean_leader_election_enable && !f.only_original && !f.dir_offline;
     keep_unsynced(n, p, &f, x);
     f.resumes = is_its_turn(n, p, &f, x);
@@ -583,8 +620,8 @@ static struct identity_plan judge_anew(struct node *n, const struct meta_topic *
                  f.electable && !f.sole;
     if (v.action == VERDICT_WAIT)
         wait_for_directory(n, p, x);
-    if ((f.named == NAMED_LOST || (f.marked && v.marks)) &&
-        (x->is_short || x->pin)) { // the metadata has it now
+    // Once the metadata shows LOST or the mark, sluice.doubt need not keep the loss.
+    if ((f.named == NAMED_LOST || (f.marked && v.marks)) && (x->is_short || x->pin)) {
         x->is_short = x->pin_stored = false;
         x->pin = PLACE_NONE;
         n->identity.changed = true;
@@ -592,7 +629,8 @@ static struct identity_plan judge_anew(struct node *n, const struct meta_topic *
     return plan;
 }
 
-// A copy was given up so that the partition gets a leader. If another replica is elected, this one must not stay eligible.
+// A `forced` replica has left LOST without catching up, so that the partition gets a leader. If another replica was elected, this one
+// must not stay in the ELR, and is reported as lost again.
 static void end_forcing(struct node *n, const struct meta_partition *p, struct held_part *x)
 {
     if (!x->forced || p->leader == NO_LEADER || dir_is(&p->directory, DIR_LOST) ||
@@ -610,7 +648,7 @@ struct identity_plan identity_judge(struct node *n, const struct meta_topic *t, 
 {
     const struct meta_partition *p = &t->partitions[index];
     bool discard = predates_assignment(n, t, p, x) && p->leader != NO_LEADER;
-    // A copy that is electable belongs to this assignment. It may catch up, and be proposed for the ISR, before it leaves the ELR.
+    // An electable copy belongs to this assignment. It may catch up, and be proposed for the ISR, before it leaves the ELR.
     x->fresh |= is_electable(n, p) && !SL_CANARY(ELIGIBLE_COPY_DISCARDED);
     x->fresh &= meta_ids_have(p->adding, p->adding_n, n->m->id.node_id);
     if (discard) {
@@ -654,7 +692,9 @@ bool identity_repeats(const struct meta_partition *p, const struct held_part *x)
 }
 
 // ---- at runtime -------------------------------------------------------------------------------------------
-// The assignment of a move that was undone can still be committed, and the node may not live to correct it.
+// A move between log directories has switched, or was undone (a->back). Returns -EINPROGRESS if the assignment will be sent, or -EAGAIN.
+// The assignment of an undone move can still be committed, and the node may crash before it has corrected that. So the real directory is
+// pinned in sluice.doubt.
 int node_assign_dir(struct meta *m, const struct move_assignment *a)
 {
     struct node *n = m->node;
@@ -699,7 +739,8 @@ static bool may_lack_records(const struct node *n)
     return false;
 }
 
-// Kafka does not read sluice.doubt. Without a clean shutdown it leaves every ELR.
+// Returns the broker epoch to record for a clean shutdown, or -1 if a replica may lack records. Kafka does not read sluice.doubt, but
+// without a clean shutdown a Kafka broker that takes over the directory leaves every ELR.
 int64_t node_clean_epoch(const struct meta *m)
 {
     return may_lack_records(m->node) && !SL_CANARY(DOUBT_STOPS_CLEAN) ? -1 : m->broker_epoch;

@@ -1,3 +1,12 @@
+// Reads and writes sluice.incarnation, and decides from it how a restarted broker registers. incarnation.h has the format and the terms.
+//
+// The decision compares the stored *place* (the directory's inode and device, and the kernel's boot id) with the present one:
+// - Same directory and no reboot: the broker keeps its incarnation id, and need not wait for its old session to expire.
+// - Same directory after a reboot: it takes a new id, but names its last broker epoch, which tells the controller that no record is lost.
+// - A copied directory: it takes a new id, and names a previous epoch only after a clean shutdown.
+//
+// If the file is corrupt, or records a loss, the broker names no previous epoch, and so registers as one that may have lost records. I/O
+// errors on the file are returned to the caller.
 #include "engine/meta/node/incarnation.h"
 
 #include "engine/base/canary.h"
@@ -13,6 +22,7 @@
 #include <string.h>
 
 #define BOOT_ID_LETTERS "0123456789abcdef-"
+// The random bytes at the start of an id. The rest may be inherited from the predecessor.
 enum { OWN_BYTES = 4 };
 
 size_t incarnation_print(const struct incarnation *x, char out[INCARNATION_TEXT_MAX])
@@ -30,7 +40,7 @@ static void take_boot_id(struct incarnation_place *p, const char *text)
     memcpy(p->boot, n ? text : "-", n ? n : 1);
 }
 
-// Only what prints the same again is taken.
+// The text is valid only if printing the parsed values gives exactly the same text.
 int incarnation_parse(const char *text, struct incarnation *out)
 {
     char again[INCARNATION_TEXT_MAX], *at;
@@ -45,7 +55,8 @@ int incarnation_parse(const char *text, struct incarnation *out)
     return strcmp(text, again) == 0 ? 0 : -EBADMSG;
 }
 
-// A copy may have been taken at any time: only a clean stop speaks for it.
+// Returns whether this directory has every record of the incarnation `last`. A directory with another inode is a copy, which may have
+// been taken at any time: only the record of a clean shutdown vouches for a copy.
 static bool has_all_of(const struct incarnation *last, const struct incarnation_place *here)
 {
     return last->whole && !sl_uuid_is_zero(&last->id) && last->place.inode == here->inode;
@@ -70,8 +81,8 @@ struct incarnation incarnation_next(const struct incarnation *last, const struct
 {
     struct incarnation next = {
         .previous_epoch = last->whole ? clean_epoch : -1, .whole = true, .place = *here};
-    if (last->whole && sl_uuid_is_zero(&last->id) &&
-        last->place.inode == here->inode) // incarnation_keep_clean_epoch
+    // Without an id, the file only holds the epoch that incarnation_keep_clean_epoch has saved.
+    if (last->whole && sl_uuid_is_zero(&last->id) && last->place.inode == here->inode)
         next.previous_epoch = SL_MAX(clean_epoch, last->previous_epoch);
     if (!has_all_of(last, here))
         return next;
@@ -80,7 +91,7 @@ struct incarnation incarnation_next(const struct incarnation *last, const struct
         return next;
     }
     next.previous_epoch = registered->epoch;
-    // On the same kernel the directory's lock shows that the last life is over. A cloned machine cannot know that.
+    // On the same running kernel, holding the directory's lock proves that the last run is over. A cloned machine has no such proof.
     bool same_kernel = last->place.device == here->device && !strcmp(last->place.boot, here->boot);
     if ((same_kernel || SL_CANARY(CLONE_REGISTERS)) && !registered->shutting_down)
         next.id = last->id;
@@ -141,5 +152,5 @@ void incarnation_keep_clean_epoch(const char *dir, int64_t clean_epoch)
         return;
     last.previous_epoch = clean_epoch;
     last.place = here;
-    (void)incarnation_store(dir, &last); // without it a crash costs only a catch-up
+    (void)incarnation_store(dir, &last); // after a failure, a crash only makes the replicas catch up
 }

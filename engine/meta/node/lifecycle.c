@@ -1,8 +1,20 @@
-// A broker registers with the controller, sends heartbeats, and ends with a controlled shutdown (KIP-631).
+// The broker's side of its membership in the cluster (KIP-631). One fiber runs these steps:
 //
-// A life never leads in an epoch in which it did not begin to lead. So one that keeps its incarnation first has itself fenced, which
-// takes all leaderships away, then registers, and acts only on images that hold that registration. The stop asks to be fenced too, never
-// to be shut down: that would stick to the incarnation.
+// 1. await_metadata: wait until the node has caught up with the quorum, then check that it can serve what the metadata asks for.
+// 2. choose_incarnation: keep the last run's incarnation id, or draw a new one (incarnation.h).
+// 3. register_broker: send BrokerRegistration until it is accepted.
+// 4. catch_up: stay fenced until the metadata image has that registration. The broker is then *admitted*, and opens its logs.
+// 5. serve: send heartbeats, ask to be unfenced once the logs are open and their losses are reported, and let clients in.
+// 6. hand_over, at a controlled shutdown: let the leaders drain, ask to be fenced, and *linger* so that clients learn of the new leaders.
+//
+// A run never continues a leader epoch of an earlier run. So a broker that keeps its incarnation first has itself fenced, which takes all
+// its leaderships away, and acts only on images that hold its new registration. The shutdown also asks to be fenced, never to be shut
+// down, because that state would stick to the incarnation. Registrations also carry the *progress*, a counter that reveals a disk that
+// was rolled back (progress.c).
+//
+// An unreachable controller is waited for without limit. The node stops if its registration is refused for
+// initial.broker.registration.timeout.ms, if another broker takes its node.id, or if it cannot report an offline directory in time. If
+// its disk turns out to have been rolled back, it goes back to step 2.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/config/config_tier.h"
@@ -23,13 +35,13 @@
 #include <strings.h>
 
 enum {
-    ASK_MS = 4000,   // for an answer, before another connection is tried
-    AGAIN_MS = 100,  // between two tries while the broker does not serve
-    WARN_MS = 10000, // between two lines that say what it waits for
-    DOUBT_MS = 500,  // for the first answers of leaders, before it is elected by its disk's word
-    LEAVE_MS = 3000, // that a stop waits for the controller
-    REPORT_MS = 500, // and for the response to its last report of progress
-    LAST_MS = 100,   // in which it still responds when Metadata no longer lists it
+    ASK_MS = 4000,          // the wait for a response, before another connection is tried
+    AGAIN_MS = 100,         // between two attempts while the broker does not serve
+    WARN_MS = 10000,        // between two warnings that say what the broker waits for
+    ROLLBACK_WAIT_MS = 500, // before an election from the ELR, for other leaders to reveal a rollback
+    LEAVE_MS = 3000,        // how long a shutdown waits to be fenced
+    REPORT_MS = 500,        // how long it waits for the response to its last report of progress
+    LAST_MS = 100,          // how long the broker still responds once Metadata no longer lists it
 };
 
 static bool goes_on(const struct node *n)
@@ -42,20 +54,21 @@ static const struct meta_broker *registration(const struct node *n)
     return meta_find_broker(&n->m->image->pub, n->m->id.node_id);
 }
 
+// Returns whether the image has this broker's current registration.
 static bool in_image(const struct node *n)
 {
     const struct meta_broker *b = registration(n);
     return b && b->epoch == n->m->broker_epoch;
 }
 
-// So many ms, or what is left of a stop's time.
+// Returns `ms`, or the ms that are left until the shutdown's deadline if that is less.
 static int64_t within_stop(const struct node *n, int64_t ms)
 {
     uint64_t now = reactor_now(n->m->r);
     return SL_MIN(ms, (int64_t)((SL_MAX(node_stop_deadline(n), now) - now) / NODE_MS));
 }
 
-// Results of requests here are 0, -errno, or a Kafka error.
+// Describes the result of a request. In this file that is 0, -errno, or a positive Kafka error code.
 static const char *reason(int rc)
 {
     return rc == -ETIMEDOUT ? "no active controller responds"
@@ -64,7 +77,9 @@ static const char *reason(int rc)
 }
 
 // ---- requests ---------------------------------------------------------------------------------------------
-static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker_heartbeat_response *out)
+// Fiber. Sends one heartbeat under the broker epoch `epoch`. It also reports offline and cordoned directories, and unreachable brokers.
+static int send_heartbeat(struct node *n, int64_t epoch, bool want_fence,
+                          struct kp_broker_heartbeat_response *out)
 {
     const struct meta *m = n->m;
     const struct meta_image *img = &m->image->pub;
@@ -107,17 +122,20 @@ static int beat(struct node *n, int64_t epoch, bool want_fence, struct kp_broker
     return rc ? rc : out->error_code;
 }
 
-// The registration of a predecessor may have arrived since this life began. Upstream's controllers go by the epoch alone.
+// Returns the registration's PreviousBrokerEpoch, which claims that no record of that epoch is lost. A predecessor's registration may
+// have been committed since this run began, and Kafka's controllers compare only the epoch.
 static int64_t previous_epoch(const struct node *n)
 {
     const struct meta_broker *b = registration(n);
     if (node_admitted(n))
         return n->m->broker_epoch;
-    if (progress_went_back(n)) // it is a clone, whose original has gone on while it waited
+    // This disk is a clone, whose original has gone on while this broker waited.
+    if (progress_went_back(n))
         return -1;
     return b && incarnation_descends(&n->self.id, &b->incarnation) ? b->epoch : n->self.previous_epoch;
 }
 
+// Fiber. Sends one BrokerRegistration, and takes the broker epoch from the response. Sluice's extensions travel as feature names.
 static int send_registration(struct node *n, int64_t timeout_ms)
 {
     struct meta *m = n->m;
@@ -173,25 +191,27 @@ static int send_registration(struct node *n, int64_t timeout_ms)
     return 0;
 }
 
-// It may not hold up the next heartbeat for long. Other controllers forget the cordons until then.
+// Reports a raised progress by registering again. That must not delay the next heartbeat for long, because controllers other than
+// Sluice's forget the cordoned directories until that heartbeat.
 static void report_progress(struct node *n, int64_t timeout_ms)
 {
-    // Kafka's controller moves the leaders of a failed directory only if a heartbeat is the first to leave it out.
+    // Kafka's controller moves the leaders of a failed directory only if it first learns of the failure from a heartbeat.
     if (!in_image(n) || n->dir_failed_at || !progress_is_unreported(n))
         return;
     uint64_t began = reactor_now(n->m->r);
     uint64_t deadline = node_in(n, SL_MIN((int64_t)(node_session_ns(n) / 4 / NODE_MS) + 1, timeout_ms));
-    int rc = -ESTALE; // the connection is new, so the request has to be made anew
+    int rc = -ESTALE; // means that the connection is new, so the request has to be built again
     for (uint64_t at = began; rc == -ESTALE && at < deadline; at = reactor_now(n->m->r))
         rc = send_registration(n, (int64_t)((deadline - at + NODE_MS - 1) / NODE_MS));
-    // The controller commits one request at a time, also those that have timed out. All brokers together must leave it time.
+    // The controller commits one request at a time, even those that have timed out. So that all brokers together leave it time for other
+    // work, each pauses for as long as its report took, times the number of brokers.
     uint64_t now = reactor_now(n->m->r);
     if (!SL_CANARY(PROGRESS_UNPACED))
         n->progress.quiet_until = now + (now - began) * n->m->image->pub.brokers_n;
     n->beat_due |= !rc && !progress_has_own_controller(n);
 }
 
-// ---- coming in --------------------------------------------------------------------------------------------
+// ---- joining the cluster ----------------------------------------------------------------------------------
 static bool knows_one_voter(const struct config *cfg)
 {
     size_t voters = cfg_list(cfg, CFG_CONTROLLER_QUORUM_VOTERS)->count;
@@ -228,7 +248,7 @@ static bool is_tiered_here(const struct meta_topic *t, int32_t broker)
     return false;
 }
 
-// What the image asks of a broker and this one cannot do.
+// Stops the node if the metadata needs something that this broker is not configured for.
 static void check_metadata(struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -244,12 +264,13 @@ static void check_metadata(struct node *n)
         node_fail(n, -EINVAL, "%s", err);
 }
 
-// False: the controller does not know the last life's registration any more.
-static bool fence_last_life(struct node *n)
+// Fiber. Has the last run's registration fenced, retrying while no controller responds. Returns false if the controller refuses, as when
+// it no longer knows that registration.
+static bool fence_last_run(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
     while (goes_on(n)) {
-        int rc = beat(n, n->self.previous_epoch, true, &out);
+        int rc = send_heartbeat(n, n->self.previous_epoch, true, &out);
         if (rc >= 0 && rc != KERR_REQUEST_TIMED_OUT)
             return rc == 0 && out.is_fenced;
         node_pause(n, AGAIN_MS);
@@ -264,8 +285,9 @@ static void store_incarnation(struct node *n)
         node_fail(n, rc, "%s/sluice.incarnation: %s", n->m->dir, strerror(-rc));
 }
 
-// The last run stopped cleanly, but could not tell a controller, as when the whole cluster stops. Unlike a crash, that shows on any
-// machine that the run is over. If this disk is a copy and its original has started since, the progress has voided the previous epoch.
+// Returns whether the last run shut down cleanly but could not tell a controller, as when the whole cluster stops. Unlike a crash, that
+// proves on any machine that the run is over. If this disk is a copy whose original has started since, the progress has already voided
+// the previous epoch.
 static bool stopped_unfenced(const struct node *n)
 {
     const struct meta_broker *b = registration(n);
@@ -289,9 +311,10 @@ static void choose_incarnation(struct node *n)
         sl_log(SL_WARN, "node",
                "this broker may have lost records: its replicas count again when they have caught up");
     if (sl_uuid_is_zero(&n->self.id) && stopped_unfenced(n))
-        (void)fence_last_life(n);
-    bool keeps_id = !sl_uuid_is_zero(&n->self.id) && (SL_CANARY(SAME_EPOCH_NEW_LIFE) || fence_last_life(n));
-    // A new broker epoch voids the last run's assignments, and what leaders remember of its fetches.
+        (void)fence_last_run(n);
+    bool keeps_id = !sl_uuid_is_zero(&n->self.id) && (SL_CANARY(SAME_EPOCH_NEW_LIFE) || fence_last_run(n));
+    // If a replica may be reported as lost, the broker needs a new incarnation, and so a new broker epoch. That voids the last run's
+    // directory assignments, and what leaders remember of its fetches.
     if ((keeps_id && (!in_doubt || SL_CANARY(DOUBT_KEEPS_EPOCH))) || n->failed)
         return;
     meta_random_id(m, &n->self.id);
@@ -315,19 +338,20 @@ static const char *refusal(int error)
     }
 }
 
-// A restart waits out its old session at the usual pace. Only after 10 s do the pauses grow, up to a second.
+// The pause is 100 ms while a restarted broker waits out its old session. Only after 10 s does it grow, up to a second.
 static int64_t registration_pause_ms(const struct node *n, uint64_t began)
 {
     int64_t waited_ms = (int64_t)((reactor_now(n->m->r) - began) / NODE_MS);
     return SL_MIN(SL_MAX(waited_ms / 100, (int64_t)AGAIN_MS), (int64_t)10 * AGAIN_MS);
 }
 
-// A quorum that is away is waited for. Only refusals run out of time.
-static void enter(struct node *n)
+// An unreachable quorum is waited for without limit. Only refusals count towards the registration's timeout.
+static void register_broker(struct node *n)
 {
     uint64_t give_up = 0, warn = 0, began = reactor_now(n->m->r);
     SL_ASSERT(!node_admitted(n));
-    progress_raise_at_start(n); // only now: the incarnation has what the old value showed
+    // Not earlier: the stored incarnation must first record any loss that the old value has revealed.
+    progress_raise_at_start(n);
     for (; goes_on(n); node_pause(n, registration_pause_ms(n, began))) {
         int rc = send_registration(n, ASK_MS);
         n->broker = rc ? BROKER_UNREGISTERED : BROKER_REGISTERED;
@@ -356,26 +380,26 @@ static bool is_named_leader(const struct node *n)
     return false;
 }
 
-// Kafka 3's controllers register a new incarnation without a change of its partitions, and followers may have records of the last
-// run's epoch that this disk lacks. Only fencing ends that epoch, and only a broker that is unfenced can be fenced.
+// Kafka 3's controllers register a new incarnation without changing its partitions, and followers may have records of the last run's
+// leader epoch that this disk lacks. Only fencing ends that epoch, and only an unfenced broker can be fenced.
 static void unfence_to_be_fenced(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
     sl_log(SL_INFO, "node", "the last run's leaderships have outlasted the registration: giving them up");
-    if (beat(n, n->m->broker_epoch, false, &out))
+    if (send_heartbeat(n, n->m->broker_epoch, false, &out))
         return;
     uint64_t until = node_in(n, ASK_MS);
     while (goes_on(n) && in_image(n) && registration(n)->fenced && !node_past(n, until))
         fiber_cond_wait(&n->changed, until);
 }
 
-// Fenced, until the controller says that the registration is among what was published here.
+// Sends heartbeats that ask to stay fenced, until the image has the registration and names this broker as leader of nothing.
 static void catch_up(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
     while (goes_on(n)) {
-        int64_t told = n->published;
-        int rc = beat(n, n->m->broker_epoch, true, &out);
+        int64_t offset_sent = n->published;
+        int rc = send_heartbeat(n, n->m->broker_epoch, true, &out);
         bool is_current = !rc && out.is_caught_up && in_image(n) &&
                           (registration(n)->fenced || SL_CANARY(SAME_EPOCH_NEW_LIFE));
         if (is_current && is_named_leader(n)) {
@@ -389,7 +413,7 @@ static void catch_up(struct node *n)
         if (rc == KERR_STALE_BROKER_EPOCH)
             node_fail(n, -EPERM, "node.id=%d was unregistered, or another broker has taken it",
                       n->m->id.node_id);
-        if (told == n->published)
+        if (offset_sent == n->published)
             fiber_cond_wait(&n->changed, node_in(n, AGAIN_MS));
     }
 }
@@ -405,7 +429,7 @@ void node_dir_offline(struct meta *m, uint32_t dir)
     loader_republish(n);
 }
 
-// Until the controller hears of a change, it places partitions as before.
+// Sends a changed cordon in a heartbeat at once, because until then the controller places partitions as before.
 void lifecycle_check_cordons(struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -418,11 +442,12 @@ void lifecycle_check_cordons(struct node *n)
     n->cordons_need_level = need_level;
 }
 
-// Partitions of a failed directory keep their leader until the controller knows.
-static void check_dirs_told(struct node *n, bool answered)
+// Stops the node if the controller cannot be notified of a failed directory in time. Until it knows, the partitions there keep their
+// leader.
+static void check_dirs_reported(struct node *n, bool responded)
 {
     int64_t limit = cfg_int(n->m->cfg, CFG_LOG_DIR_FAILURE_TIMEOUT_MS);
-    if (answered && !n->beat_due)
+    if (responded && !n->beat_due)
         n->dir_failed_at = 0;
     if (n->dir_failed_at && (int64_t)((reactor_now(n->m->r) - n->dir_failed_at) / 1000000) > limit)
         node_fail(n, -EIO,
@@ -435,6 +460,7 @@ static bool logs_open(const struct node *n)
     return n->m->image->pub.broker_epoch >= 0 && !n->m->publishing.pending;
 }
 
+// Stops the node if its registration is gone. Lets clients in when the broker is first unfenced.
 static void look_at_image(struct node *n)
 {
     const struct meta *m = n->m;
@@ -448,13 +474,14 @@ static void look_at_image(struct node *n)
     }
 }
 
+// The heartbeat loop. It returns at shutdown, after a fatal error, or when the disk turns out to have been rolled back.
 static void serve(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
     const struct meta *m = n->m;
     bool ready = false;
     SL_ASSERT(node_admitted(n));
-    uint64_t trusted_at = rollback_is_worth_waiting(n) ? node_in(n, DOUBT_MS) : 0;
+    uint64_t trusted_at = rollback_is_worth_waiting(n) ? node_in(n, ROLLBACK_WAIT_MS) : 0;
     for (uint64_t next = node_in(n, AGAIN_MS); goes_on(n) && !n->went_back; look_at_image(n)) {
         bool may_lead = logs_open(n) && node_past(n, trusted_at) && !n->doubts &&
                         (!n->identity.unreported || SL_CANARY(UNFENCED_BEFORE_LOST));
@@ -463,16 +490,16 @@ static void serve(struct node *n)
             continue;
         }
         ready |= may_lead;
-        // A registration from before metadata.version knew directories is made anew, with them.
+        // A registration from before metadata.version supported directories is repeated, now with the directories.
         if (in_image(n) && !registration(n)->dirs_n && version_partition(m) >= 1)
             (void)send_registration(n, ASK_MS);
         bool steps_aside = n->resign.bounce || monitor_wants_fence(n);
-        int rc = beat(n, m->broker_epoch, !ready || steps_aside, &out);
+        int rc = send_heartbeat(n, m->broker_epoch, !ready || steps_aside, &out);
         contact_heartbeat(n, !rc, !rc && out.is_fenced);
         n->resign.bounce &= rc || !out.is_fenced;
         if (rc)
             SL_LOG_EVERY(WARN_MS, SL_WARN, "node", "a heartbeat failed: %s", refusal(rc));
-        check_dirs_told(n, !rc);
+        check_dirs_reported(n, !rc);
         if (!rc && goes_on(n) &&
             (node_past(n, n->progress.quiet_until) || n->progress.sent < n->progress.urgent))
             report_progress(n, ASK_MS);
@@ -485,7 +512,7 @@ static void serve(struct node *n)
 }
 
 // ---- leaving ----------------------------------------------------------------------------------------------
-// Of an incarnation whose disk went back. The loss is written down first: a start would not find it.
+// Gives up an incarnation whose disk was rolled back. The loss is stored first, because a restart would not detect it again.
 static void disown(struct node *n)
 {
     n->broker = BROKER_REGISTERED;
@@ -494,7 +521,7 @@ static void disown(struct node *n)
     n->m->broker_epoch = -1;
     loader_republish(n);
     store_incarnation(n);
-    (void)fence_last_life(n);
+    (void)fence_last_run(n);
 }
 
 static bool another_broker_serves(const struct node *n)
@@ -506,8 +533,8 @@ static bool another_broker_serves(const struct node *n)
     return SL_CANARY(LAST_BROKER_LINGERS);
 }
 
-// Some clients hang if they find a closed port where they expect their coordinator, and not an error that says it has moved.
-// But the writers of fragile topics lose records by such errors, which is worse.
+// Some clients hang if they find a closed port where they expect their coordinator, instead of an error that says it has moved. But
+// producers of *fragile* topics (acks=0 or kafkajs) lose records through such errors, which is worse.
 static bool is_worth_lingering(const struct node *n)
 {
     return (n->host.health->clients > 0 || SL_CANARY(IDLE_BROKER_LINGERS)) && !n->failed && in_image(n) &&
@@ -515,7 +542,8 @@ static bool is_worth_lingering(const struct node *n)
            !fragile_topics_exist(n->host.health, reactor_now(n->m->r));
 }
 
-// When the whole cluster stops, there is nowhere to send them.
+// Keeps responding to clients for a while after the broker was fenced. That ends early if no other broker is unfenced, as when the whole
+// cluster stops, because there is nowhere to send them.
 static void linger(struct node *n, uint64_t fenced_at)
 {
     uint64_t latest = SL_CANARY(LINGER_UNBOUNDED) ? UINT64_MAX : node_stop_deadline(n);
@@ -532,13 +560,14 @@ static void linger(struct node *n, uint64_t fenced_at)
         fiber_sleep(end - reactor_now(n->m->r));
 }
 
+// The controlled shutdown. If the controller does not respond, the broker stops anyway, and its leaderships move when its session ends.
 static void hand_over(struct node *n)
 {
     struct kp_broker_heartbeat_response out;
     n->host.hand_over(n->host.arg, n->leaving_since);
     n->lingers = is_worth_lingering(n);
     uint64_t deadline = node_in(n, within_stop(n, LEAVE_MS));
-    int rc = beat(n, n->m->broker_epoch, true, &out);
+    int rc = send_heartbeat(n, n->m->broker_epoch, true, &out);
     if (rc) {
         sl_log(SL_WARN, "node", "leaderships move only when this broker's session ends: %s", reason(rc));
         return;
@@ -551,7 +580,7 @@ static void hand_over(struct node *n)
     linger(n, fenced_at);
 }
 
-// A supervisor restarts the broker that its unregistration has stopped.
+// Unregistering a broker stops it, but a supervisor may start it again. Such a decommissioned broker waits here instead of registering.
 static void await_recommission(struct node *n)
 {
     int32_t id = n->m->id.node_id;
@@ -565,7 +594,7 @@ static void await_recommission(struct node *n)
 
 void lifecycle_fiber(void *node)
 {
-    static void (*const steps[])(struct node *) = {choose_incarnation, enter, catch_up, serve};
+    static void (*const steps[])(struct node *) = {choose_incarnation, register_broker, catch_up, serve};
     struct node *n = node;
     await_metadata(n);
     await_recommission(n);

@@ -1,7 +1,13 @@
-// The state holds only what the quorum has committed, on the active controller too. That one makes one
-// decision at a time and reads its records back like any other node, so a lost lead leaves nothing to undo.
+// Connects the quorum's log to the node's metadata. The *state* is that metadata with all committed records applied, and an *image* is an
+// immutable copy of the state for the reactors.
 //
-// Only the worker (agent.c) reads and appends.
+// When the quorum reports a change, the metadata worker's fiber (engine/meta/agent.c) runs node_work. That applies the newly committed
+// records, publishes an image if anything has changed, writes a snapshot if one is due, and activates the controller if this node has
+// become the quorum's leader. Only that fiber reads and appends.
+//
+// The state holds only committed records, on the active controller too. The controller makes one decision at a time, and reads its
+// records back like any other node. So losing the leadership leaves nothing to undo: the append just fails with -ENOLINK. If the log
+// fails or a record cannot be applied, no further image is published and the node stops. A snapshot that cannot be written is skipped.
 #include "engine/meta/node/node_private.h"
 
 void loader_changed(void *node)
@@ -12,7 +18,7 @@ void loader_changed(void *node)
     if (!n->m->begun)
         return;
     channel_follow_leader(n);
-    // A new controller leaves no partition to a broker alone before it has heard from it.
+    // A new controller leaves no partition to a single broker before it has heard from that broker, so send a heartbeat at once.
     n->beat_due |= n->status->leader_id >= 0 && n->status->epoch != n->controller_epoch;
     if (n->status->leader_id >= 0)
         n->controller_epoch = n->status->epoch;
@@ -32,6 +38,7 @@ meta_task *node_next_task(const struct meta *m, bool idle)
 }
 
 // ---- reading ----------------------------------------------------------------------------------------------
+// A snapshot that ends at the offset `end` replaces the state. Its records follow.
 static int on_reset(void *arg, int64_t end)
 {
     struct node *n = arg;
@@ -50,12 +57,14 @@ static int on_record(void *arg, int64_t offset, const uint8_t *p, size_t len)
     int rc = meta_apply(n->m, offset, p, len, n->err, sizeof(n->err));
     if (!rc)
         history_note_record(n, offset, p, len);
-    // Both come about twice a second, and an image costs every reactor a pass over its partitions.
+    // NoOpRecords and registrations that only raise the progress counter (progress.c) cause no new image. Both come about twice a second,
+    // and an image costs every reactor a pass over its partitions. p[1] is the record's type.
     n->stale |= len < 2 || (p[1] != REC_NO_OP && !(p[1] == REC_REGISTER_BROKER && n->m->only_progress));
     return rc;
 }
 
-// After a failure the state may be half of a batch or of a snapshot: no image is made of it.
+// Applies all newly committed records. After a failure the state may hold half of a batch or of a snapshot, so it is marked as broken,
+// and no image is made of it.
 static int read_committed(struct node *n)
 {
     struct meta *m = n->m;
@@ -75,6 +84,7 @@ static int read_committed(struct node *n)
 }
 
 // ---- writing ----------------------------------------------------------------------------------------------
+// Appends one batch as the active controller, waits for its commit, and applies it.
 int node_append(struct meta *m, const struct raft_record *v, uint32_t count)
 {
     struct node *n = m->node;
@@ -127,8 +137,8 @@ int node_fill_image(struct meta *m, struct image *img)
     img->pub.controller_host = arena_strndup(&img->arena, s->leader.host, strlen(s->leader.host));
     img->pub.controller_port = s->leader.port;
     img->pub.broker_epoch = node_admitted(n) && self && self->epoch == n->m->broker_epoch ? self->epoch : -1;
-    if (!s->caught_up && !s->leading &&
-        !node_admitted(n)) // those so far may lack a DENY, or all that guard a resource
+    // Until the node has caught up, the ACLs that it has read may lack a DENY, or all ACLs of a resource. So the image has none.
+    if (!s->caught_up && !s->leading && !node_admitted(n))
         img->pub.acls = NULL;
     n->stale = false;
     return img->pub.controller_host ? 0 : -ENOMEM;
@@ -148,9 +158,10 @@ static void publish(struct node *n)
     fiber_cond_broadcast(&n->changed);
 }
 
-// ---- the lead ---------------------------------------------------------------------------------------------
-// A session keeps other brokers from replacing one that may still run. A cluster of one node has no others, and
-// its registration is from the run that held this metadata log's lock before. Fencing is safe at any time.
+// ---- becoming the active controller -----------------------------------------------------------------------
+// Returns whether this node is the only broker and the only voter. A session keeps other brokers from replacing one that may still run. A
+// cluster of one node has no others, and its registration is from the run that held this metadata log's lock before. So that run is
+// fenced without waiting for its session, which is safe at any time.
 static bool is_whole_cluster(const struct node *n)
 {
     struct raft_node voters[RAFT_VOTERS_MAX];
@@ -158,6 +169,8 @@ static bool is_whole_cluster(const struct node *n)
            raft_voters(n->raft, voters) == 1;
 }
 
+// Makes this node the active controller. It first aborts a metadata transaction that its predecessor has left open, and writes the
+// bootstrap records of a new cluster.
 static void activate(struct node *n)
 {
     struct meta *m = n->m;
@@ -184,8 +197,8 @@ static bool leads(const struct node *n)
     return n->status->leading && n->phase != NODE_CLOSED && !n->failed;
 }
 
-// A controller without an authorizer would do whatever a broker passes on. A node that runs already is only warned: that is how
-// ACLs are put in place before each broker gets its authorizer.
+// Fails the startup if there are ACLs that this node would not enforce: a controller without an authorizer would do whatever a broker
+// forwards. A node that is already running only warns, so that ACLs can be created before each broker gets its authorizer.
 static void check_acls(struct node *n)
 {
     char why[400];

@@ -1,11 +1,23 @@
-// A node periodically checks that its metadata is still applied, and that its followers still fetch. It runs
-// in a timer, since the fibers that it watches may hang.
+// Watches a cluster node for faults that its heartbeats do not show. The checks run every 250 ms in a timer, since the fibers that they
+// watch may hang. Time in which the whole process was paused does not count against the metadata log or a follower.
+//
+// - If no metadata can be applied because a disk is stalled, the broker reports that in its health and asks to be fenced. An active
+//   controller that waits for a stalled log directory resigns.
+// - If at least two followers stop fetching while the controller responds, the fault is probably this broker's. resign.c then gives up
+//   the partitions whose followers are all silent.
+//
+// The file also decides whether an active controller with a slow disk or a dead link hands the quorum over, at most once a minute. See
+// docs/internals/health.md.
 #include "engine/meta/node/node_private.h"
 
+// A gap of STOOD_STILL_MS between ticks means that the process was paused. The broker's health shows it as unreachable for
+// UNREACHABLE_SESSIONS session timeouts.
 enum { TICK_MS = 250, STOOD_STILL_MS = 1000, UNREACHABLE_SESSIONS = 4 };
+// How long a report of a slow log directory counts, and the least time between two hand-overs of the quorum.
 enum { SLOW_DISK_MS = 2000, HAND_OVER_INTERVAL_MS = 60000 };
 
 // ---- the metadata log -------------------------------------------------------------------------------------------------------
+// Returns when a write last completed in the log directory that holds the metadata log, or 0.
 static uint64_t metadata_progress_at(const struct node *n)
 {
     for (uint32_t i = 0; i < n->m->id.dirs_n; i++)
@@ -14,7 +26,8 @@ static uint64_t metadata_progress_at(const struct node *n)
     return 0;
 }
 
-// How long no image could be published for the sake of a disk: the metadata log's, or a stalled one where a log is to be made.
+// Returns for how long a disk has kept images from being published: the metadata log's disk, or a stalled directory in which a log has to
+// be created or removed.
 static uint64_t metadata_stuck_ns(struct node *n, bool dir_stalled)
 {
     struct monitor *x = &n->monitor;
@@ -33,7 +46,7 @@ static void watch_metadata(struct node *n)
     struct health *h = n->host.health;
     bool dir_stalled = health_count_dirs(h, DIR_STALLED) > 0;
     uint64_t stuck = metadata_stuck_ns(n, dir_stalled);
-    // Beside a stalled directory it is most likely the same disk.
+    // The limit is shorter beside a stalled log directory, which is most likely on the same disk, and while a stall lasts.
     bool stalled = stuck >= (dir_stalled || h->metadata_stalled ? h->stall_ns / 3 : h->stall_ns);
     if (stalled)
         n->monitor.stalled_at = reactor_now(n->m->r);
@@ -96,7 +109,8 @@ void monitor_found_slow_disk(struct node *n)
     n->monitor.slow_until = node_in(n, SLOW_DISK_MS);
 }
 
-// A controller whose own log hangs would carry the request out when that is over.
+// A broker asks to be fenced only if another one can take over. The active controller does not ask: it would carry out its own request
+// only when the stall is over.
 bool monitor_wants_fence(const struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -109,7 +123,8 @@ bool monitor_wants_fence(const struct node *n)
 }
 
 // ---- followers --------------------------------------------------------------------------------------------------------------
-// Before the ISR shrinks, if the timeouts allow; but not before the controller can tell a follower that has died (replicas.c).
+// Returns after how many ns without a fetch a follower counts as silent. That is before the ISR shrinks, if the timeouts allow, but not
+// before the controller can tell that a follower has died (engine/meta/control/replicas.c).
 static uint64_t silence_limit(const struct node *n)
 {
     uint64_t session = node_session_ns(n), lag = node_setting_ns(n, CFG_REPLICA_LAG_TIME_MAX_MS);
@@ -117,7 +132,8 @@ static uint64_t silence_limit(const struct node *n)
     return SL_MAX(SL_MIN(session, lag / 4 * 3), least);
 }
 
-// The follower that falls silent first may be removed as slow. It still has to count, or the second would seem to be the only one.
+// Returns whether broker `id` is expected to fetch the partition. The follower that falls silent first may be removed from the ISR as
+// slow. It still has to count, or the second would seem to be the only silent one.
 static bool should_fetch(const struct meta_image *img, const struct meta_topic *t,
                          const struct meta_partition *p, int32_t id)
 {
@@ -128,11 +144,12 @@ static bool should_fetch(const struct meta_image *img, const struct meta_topic *
            t->config->min_insync_replicas >= 2;
 }
 
-// The followers of the partitions which this broker leads.
+// Notes which brokers should be fetching from this one, and since when.
 static void expect_followers(struct node *n)
 {
     struct monitor *x = &n->monitor;
-    const struct meta_image *img = meta_image_get(n->m->r); // without the leaderships that it has handed over
+    // The reactor's image, unlike m->image, already omits the leaderships that this broker has handed over.
+    const struct meta_image *img = meta_image_get(n->m->r);
     bool expected[HEALTH_FOLLOWERS] = {0};
     if (!img || x->expected_by == img->version)
         return;
@@ -149,7 +166,7 @@ static void expect_followers(struct node *n)
             x->expected_since[i] = expected[i] ? reactor_now(n->m->r) : 0;
 }
 
-// Silence counts only while the controller responds: without one, brokers that have died are not fenced.
+// Silence counts only while the controller responds, because without a controller dead brokers are not fenced.
 static bool is_silent(const struct node *n, uint32_t slot)
 {
     const struct monitor *x = &n->monitor;
@@ -161,7 +178,7 @@ static bool is_silent(const struct node *n, uint32_t slot)
     return node_since(n, from) >= silence_limit(n);
 }
 
-// One silent follower may be the one at fault, and is dropped from the ISR as ever.
+// A single silent follower may itself be at fault, and is dropped from the ISR as usual. It takes two to blame this broker.
 static void watch_followers(struct node *n)
 {
     struct monitor *x = &n->monitor;
@@ -185,7 +202,7 @@ bool monitor_all_silent(const struct node *n, const struct meta_partition *p)
     return all;
 }
 
-// Once it leads nothing, nobody tries to reach it: so the finding is shown for a while.
+// Once the broker leads nothing, no follower tries to reach it, and the evidence is gone. So its health keeps the finding for a while.
 void monitor_found_unreachable(struct node *n)
 {
     if (!n->host.health->unreachable)
@@ -194,7 +211,7 @@ void monitor_found_unreachable(struct node *n)
     n->monitor.unreachable_until = reactor_now(n->m->r) + UNREACHABLE_SESSIONS * node_session_ns(n);
 }
 
-// ---- the clock --------------------------------------------------------------------------------------------------------------
+// ---- the timer --------------------------------------------------------------------------------------------------------------
 static void tick(struct timer *t)
 {
     struct node *n = SL_CONTAINER_OF(t, struct node, monitor.tick);

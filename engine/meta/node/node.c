@@ -1,4 +1,13 @@
-// This file starts and stops a node, and has the helpers of its fibers.
+// Starts and stops a cluster node, plugs it into the metadata module as a backend (engine/meta/backend.h), and has small helpers for the
+// node's fibers. node_private.h lists the other parts.
+//
+// Startup: node_load opens the quorum's log, and node_recovered loads what the last run has stored, once the partitions are recovered.
+// `start` starts the quorum. `begin` publishes the first metadata image and spawns the fibers, of which a dedicated controller needs
+// fewer.
+// Shutdown: the broker gives up its leaderships (lifecycle.c), then the node resigns as the quorum's leader, and waits for its fibers.
+//
+// An error while loading is returned with a message, and startup fails. Later fatal errors go through node_fail to the program, which
+// stops the node.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/raft/scrub.h"
@@ -8,7 +17,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-// For the metadata log on a full disk: about 200,000 changes of partitions. Less where the journal is set up for a small disk.
+// The bytes that are reserved for the metadata log on a full disk: about 200,000 partition changes. The reserve is smaller where the
+// journal is configured for a small disk.
 static const int64_t RESERVE_MAX = 16 << 20;
 
 // ---- fibers -----------------------------------------------------------------------------------------------
@@ -74,7 +84,8 @@ void node_pause(struct node *n, int64_t ms)
 }
 
 // ---- the stop ---------------------------------------------------------------------------------------------
-// While listeners and replication still run: the broker gives its leaderships away (lifecycle.c), then the controller its own.
+// Runs while listeners and replication still work. It waits until the broker has given up its leaderships (lifecycle.c), and only then
+// gives up the quorum's leadership, because the broker needs a controller for its part.
 static void stop_fiber(void *arg)
 {
     struct node *n = arg;
@@ -123,6 +134,7 @@ static void destroy(struct meta *m)
 }
 
 // ---- the start --------------------------------------------------------------------------------------------
+// Loads sluice.doubt, the list of replicas that may have lost records, opens the quorum's log, and makes a first image.
 static int open_log(struct node *n, char *err, size_t cap)
 {
     struct meta *m = n->m;

@@ -1,21 +1,26 @@
-// A node consists of these parts; see node.h. All run on the controller's reactor.
+// The state of a cluster node, and the functions that its files share; node.h is the public interface. All of it runs on the controller's
+// reactor, mostly in fibers that wait on node.changed. A fatal error goes to node_fail, which has the program stop the node.
 //
-//   node.c      start and stop
-//   loader.c    committed records into the state, and this node's own into the quorum
-//   reconcile.c makes and removes logs as a new image says
-//   identity.c  which copy is the replica, by the rule of verdict.h
-//   history.c   whether a topic that a snapshot lacks was deleted
-//   strays.c    logs that were set aside
-//   lifecycle.c a broker's registration and heartbeats
-//   monitor.c   whether metadata is still applied, and followers still fetch
-//   resign.c    leaves ISRs and hands leaderships over
-//   contact.c   whether it is fenced, when the image cannot say
-//   reach.c     which brokers' hosts do not respond, and which links are dead
-//   clock_poll.c the other nodes' clocks
-//   progress.c  a counter whose copy in the metadata shows that the disks are older
-//   disk_rollback.c        whether its disk went back in time
-//   controller_requests.c  what else the active controller is sent
-//   channel.c   requests to the active controller
+//   node.c                 startup and shutdown
+//   loader.c               applies committed records, publishes images, and appends the active controller's records
+//   reconcile.c            creates and removes logs to match a new image
+//   identity.c             decides which copy of a partition is the replica, by the rule of verdict.h
+//   history.c              decides whether a topic that a snapshot lacks was deleted
+//   strays.c               finds and counts logs that were renamed to -stray
+//   lifecycle.c            the broker's registration, heartbeats and controlled shutdown
+//   monitor.c              checks that metadata is still applied, and that followers still fetch
+//   resign.c               leaves ISRs and transfers leaderships
+//   contact.c              finds out whether the broker is fenced when its image is stale
+//   reach.c                finds unreachable hosts and dead links
+//   clock_poll.c           reads the other nodes' clocks
+//   progress.c             keeps the *progress*, a counter whose copy in the metadata reveals disks that were rolled back
+//   disk_rollback.c        detects such a rollback from a leader's high watermark
+//   controller_requests.c  directory assignments, the controller's registration, and producer ids
+//   channel.c              sends requests to the active controller
+//
+// The *state* is the metadata with all committed records applied, and an *image* is an immutable copy of it for the reactors. A *doubt*
+// is an entry of sluice.doubt (doubt_file.h), and a *verdict* says whether a local log may act as the replica (verdict.h). Times are ns
+// on the reactor's clock.
 #ifndef SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
 #define SLUICE_ENGINE_META_NODE_NODE_PRIVATE_H
 
@@ -29,208 +34,232 @@
 #include "engine/shard/health/health.h"
 #include "engine/shard/health/remedy.h"
 
+// One millisecond in ns.
 #define NODE_MS UINT64_C(1000000)
 
-// Connections to the active controller. It answers each in order, and a heartbeat must not wait behind a client's request.
-// A timeout breaks the connection, and all that was under way is sent again: requests with little patience go apart, or a slow
-// CreateTopics would find that its own topic exists. ElectLeaders may wait for hand-overs for seconds.
+// A *lane* is one connection to the active controller. The controller responds in order on each, and a timeout breaks the connection,
+// after which everything in flight on it is sent again. So these kinds of request are kept apart:
+//   LANE_LIFE       the broker's registration and heartbeats, which must not wait behind a client's request
+//   LANE_ISR        AlterPartition
+//   LANE_OWN        the node's other requests
+//   LANE_CLIENTS    forwarded requests of clients
+//   LANE_HASTY      those with a short timeout; resending a slow CreateTopics beside them would find that its own topic exists
+//   LANE_ELECTIONS  ElectLeaders, which may wait seconds for leadership transfers
 enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANE_HASTY, LANE_ELECTIONS, LANES };
 
+// The state of a partition's local log.
 enum held_state {
-    HELD_NONE,
+    HELD_NONE,   // there is no log
     HELD_FOUND,  // recovered, without its topic's settings yet
-    HELD_MAKING, // a shard was asked to make it
-    HELD_OPEN,
+    HELD_MAKING, // a shard was asked to create it
+    HELD_OPEN,   // open, with its topic's settings
 };
-// A place is what AssignReplicasToDirs can name for a replica: LOST, a directory of this node, a missing one, or an unsynced id.
+// A *place* is a directory id that AssignReplicasToDirs can name for a replica: LOST, a directory of this node, a missing directory, or
+// an unsynced id (verdict.h). It is kept as an index into identity.places, where directory number i is PLACE_FIRST_DIR + i.
 enum { PLACE_NONE, PLACE_LOST, PLACE_FIRST_DIR, PLACES_MAX = 256 };
+// What this broker holds of one partition, and what it has decided about that replica. A replica is *marked* while it is assigned to its
+// directory's unsynced id, which keeps controllers from electing it.
 struct held_part {
-    uint32_t copies;        // bits: directories that have a log of it; 0 exactly in HELD_NONE
-    uint8_t state, dir;     // dir: of the replica's log or, before one is chosen, of the longest copy
-    uint8_t action;         // enum verdict_action, if it is `judged`
-    uint8_t pin;            // a place that counts instead of the one that the metadata names
-    uint8_t mark;           // the place that it is to be reported under instead of LOST, or PLACE_NONE
-    uint8_t partial;        // the place of a copy that lacks segments and is to be replaced, or PLACE_NONE
-    uint8_t gap;            // the place of node_note_gap, until the replica is judged
-    uint8_t serving;        // how many of the replicas' brokers were unfenced when it was last in line
-    uint64_t in_line_since; // ns: its turn counts from then; 0: an electable replica may be complete
-    bool judged : 1;
+    uint32_t copies; // one bit for each directory that has a log of the partition; 0 exactly in HELD_NONE
+    // An enum held_state, and the directory number of the replica's log or, until one is chosen, of the longest copy.
+    uint8_t state, dir;
+    uint8_t action;  // enum verdict_action; valid if `judged`
+    uint8_t pin;     // a place that overrides the one in the metadata, or PLACE_NONE
+    uint8_t mark;    // the unsynced id's place, which is reported instead of LOST, or PLACE_NONE
+    uint8_t partial; // the place of a copy that lacks segments and is to be replaced, or PLACE_NONE
+    uint8_t gap;     // the place of node_note_gap, until the replica is judged
+    uint8_t serving; // how many replicas had an unfenced broker when this one last checked its turn
+    // If no electable replica is known to be complete, the marked replicas take turns to offer themselves as leader. This is when the
+    // wait for this replica's turn began; 0: it is not waiting.
+    uint64_t in_line_since;
+    bool judged : 1;   // `action` holds a verdict
     bool unsynced : 1; // as in struct replica_facts
-    bool resumed : 1;  // it has given up its mark in order to be elected, and has not been yet
-    bool forced : 1;   // the same of LOST, after its copy was given up
+    bool resumed : 1;  // the replica has given up its mark in order to be elected, and is not elected yet
+    bool forced : 1;   // it has given up LOST for the same purpose, without having caught up
     bool is_short : 1, given_up : 1, caught_up : 1; // as in struct replica_facts
     bool pin_stored : 1;                            // sluice.doubt has the pin
-    bool moved_back : 1;                            // and keeps it for this run
+    bool moved_back : 1;  // an undone move set the pin, which stays for the rest of this run
     bool fresh : 1;       // the log was created for the reassignment that is under way
-    bool lost_its_id : 1; // a stray that has no topic id may be its log
+    bool lost_its_id : 1; // a stray directory without a topic id may be this replica's log
     bool own_history : 1; // the log is known not to be a stale copy
-    bool sole : 1;        // reconcile_note_last found no other replica
+    bool sole : 1;        // reconcile_note_last found that the partition had no other replica
 };
 // The logs of a topic on this broker's disks.
 struct held {
     UT_hash_handle hh;
-    struct sl_uuid id;
-    struct held_part *parts; // by partition
+    struct sl_uuid id;       // the topic id, which is the key in node.held
+    struct held_part *parts; // indexed by partition
     uint32_t parts_n;
-    uint32_t partitions;     // of the topic, as reconcile_note_last found it; 0: unknown
-    bool removed;            // a record has said so, or history.c
-    bool created, witnessed; // history.c has met its TopicRecord, and a later report
-    bool inherited;          // no record has named it since the last connection to a controller
-    bool unproven;           // since the last image a snapshot was read that may be of another history
-    bool unsettled;          // to be looked at with the next image, changed or not
-    int16_t error;           // of the shards
-    bool caught_up;          // a replica has, since the last image
-    bool in_line;            // a replica waits for its turn to resume
-    bool unusual;            // a replica is withheld, or the metadata does not have its place yet
+    uint32_t partitions; // the topic's partition count, as reconcile_note_last found it; 0: unknown
+    bool removed;        // the topic was deleted, according to a record or to history.c
+    // history.c has seen the topic's TopicRecord; and a later report of progress, which proves that the quorum had the topic.
+    bool created, witnessed;
+    bool inherited; // no record has named the topic since the last connection to a controller
+    bool unproven;  // since the last image, a snapshot was read that may come from another history
+    bool unsettled; // the logs are checked with the next image, even if the topic has not changed
+    int16_t error;  // the shards' Kafka error from opening or removing the logs
+    bool caught_up; // a replica has caught up with its leader since the last image
+    bool in_line;   // a marked replica waits for its turn to be elected
+    bool unusual;   // a replica is withheld (kept idle), or the metadata does not name its place yet
 };
 
+// The state of identity.c.
 struct identity {
-    struct doubts
-        noted; // from sluice.doubt and from recovery, until an image turns them into the state of replicas
-    bool reviewed; // before the first registration
+    // Entries from sluice.doubt and from recovery, until an image turns them into the state of single replicas.
+    struct doubts noted;
+    bool reviewed; // the review before the first registration is done
     bool changed;  // sluice.doubt is out of date
-    bool
-        unreported; // the controller could elect a replica that is withheld, or waits for one that it does not know to be back
-    uint32_t logged; // verdicts, for this image
-    struct sl_uuid places[PLACES_MAX];
+    // The broker must stay fenced: the metadata does not show the place of a replica that is withheld or has no leader. The controller
+    // could elect a withheld replica, or would wait for one that is back.
+    bool unreported;
+    uint32_t logged;                   // verdicts that were logged for this image
+    struct sl_uuid places[PLACES_MAX]; // the directory id of each place
     uint32_t places_n;
 };
 
+// The state of history.c. Its ends are offsets of the metadata log.
 struct history {
     struct history_mark {
         struct sl_uuid incarnation;
-        int64_t epoch, progress;
-    } last;               // this broker's last registration in the node's log
-    int64_t stored_end;   // of what was committed at the start
-    int64_t fetched_from; // the end of the log at the last connection
-    int64_t snapshot_end; // of the snapshot that is being read; 0: there is none
-    bool has_new_topics;  // history_load has met one since the last report
+        int64_t epoch, progress; // the broker epoch, and the progress counter
+    } last;                      // this broker's last registration in the node's metadata log
+    int64_t stored_end;          // the high watermark at startup
+    int64_t fetched_from;        // the log's end at the last connection to a controller
+    int64_t snapshot_end;        // the end of the snapshot that is being read; 0: there is none
+    bool has_new_topics;         // history_load has seen a topic since the last report that counts
 };
 
+// Partition directories that were renamed to TOPIC-N.ID-stray (strays.c).
 struct strays {
     struct stray {
-        char *name;
-        size_t topic_len;        // of its beginning
+        char *name;              // the directory's name; owned
+        size_t topic_len;        // bytes of the topic name, with which `name` begins
         struct sl_uuid topic_id; // zero: not known
         int32_t partition;
-        uint32_t dir;
-    } * v; // from the start until the first image after the registration
+        uint32_t dir; // the number of its log directory
+    } * v;            // kept from startup until the first image after the registration
     uint32_t n, cap;
-    bool changed; // they are to be counted
+    bool changed; // strays_fiber has to count the strays again
 };
 
-// Times in these three are ns of the reactor's clock; 0: never, or not now.
+// The states of monitor.c, resign.c and contact.c. A time of 0 means never, or not now.
 struct monitor {
     struct timer tick;
-    uint64_t ticked_at, awake_since; // the process has not stood still since then
-    uint64_t image, image_since;     // the version that is being made beside a stalled directory
-    uint64_t stalled_at;             // when the metadata last was
-    uint64_t resigned_at;            // as the active controller, for that reason
-    uint64_t expected_by;            // the version of the image that expected_since follows
-    uint64_t expected_since[HEALTH_FOLLOWERS];
-    uint64_t silent_since; // of several followers
-    uint64_t unreachable_until;
-    uint64_t leads_until; // monitor_leaves_quorum holds back
-    uint64_t slow_until;  // monitor_found_slow_disk holds
+    uint64_t ticked_at, awake_since; // the last tick; the end of the last pause of the process
+    // The version of the image that waits for a stalled directory, and since when.
+    uint64_t image, image_since;
+    uint64_t stalled_at;  // when the metadata was last found stalled
+    uint64_t resigned_at; // when this node last resigned as controller over a stalled directory
+    uint64_t expected_by; // the version of the image from which expected_since was computed
+    uint64_t expected_since[HEALTH_FOLLOWERS]; // by health_follower: since when that broker should fetch
+    uint64_t silent_since;                     // since when at least two followers have not been fetching
+    uint64_t unreachable_until;                // when health.unreachable is cleared
+    uint64_t leads_until;                      // this node does not hand the quorum over again before then
+    uint64_t slow_until;                       // a log directory counts as slow until then
 };
 struct resigning {
-    struct resign_wish *wishes; // for single partitions
-    bool bounce;                // heartbeats ask to be fenced, until one has been
-    uint32_t bounces;           // of late
-    uint64_t not_before;
-    bool moves_coordinators; // a fiber does
+    struct resign_wish *wishes; // hash table of the partitions that storage has asked to resign from
+    bool bounce;                // heartbeats ask to be fenced, until a response confirms it
+    uint32_t bounces;           // recent bounces; each doubles the pause before the next
+    uint64_t not_before;        // the end of that pause, in which no resignation is sent
+    bool moves_coordinators;    // a fiber is moving coordinators away from a dead link
 };
 struct contact {
-    uint64_t since, heard_at; // heartbeat responses: the first without a failure since, and the last
-    bool fenced;              // says the last
-    struct witness *witnesses;
+    uint64_t since, heard_at;  // the first heartbeat response since the last failure, and the latest
+    bool fenced;               // the latest response says that the broker is fenced
+    struct witness *witnesses; // the brokers that are being asked whether they still list this one
     uint32_t witnesses_n;
 };
 
-enum { REACH_HOSTS_MAX = 8 }; // that a heartbeat names
+// The most unreachable brokers that one heartbeat names.
+enum { REACH_HOSTS_MAX = 8 };
+// The state of reach.c.
 struct reach {
-    struct reach_host *hosts;
-    uint64_t image;     // the version that `hosts` and `enabled` follow
-    bool enabled;       // a controller knows of dead links
-    uint64_t led_since; // ns: when this node last was not the active controller
+    struct reach_host *hosts; // a list with an entry for each other broker
+    uint64_t image;           // the version of the image from which `hosts` and `enabled` were computed
+    bool enabled;             // a controller supports the detection of dead links, and the settings allow it
+    uint64_t led_since;       // when this node last was not the active controller
 };
 
+// The state of progress.c.
 struct progress {
-    // Values of the counter; 0: none. In the file at the start (-1: not known), durable since, in a request, and committed.
+    // Values of the counter; 0: none. `found` was in the file at startup (-1: not known), `stored` was last made durable, `sent` was last
+    // put into a registration, and `reported` was last committed.
     int64_t found, stored, sent, reported;
-    struct fiber_mutex lock; // of the file
-    uint64_t appended;       // bytes, when it was last raised
-    uint64_t paid_until;     // ns: each report takes one period
-    uint64_t quiet_until;    // ns: no periodic report is sent before
-    int64_t urgent;          // the value when another broker went: it is sent once without that wait
-    uint32_t serving;        // brokers, at the last look
+    struct fiber_mutex lock; // serializes writes of the file
+    uint64_t appended;       // bytes that this run had appended when the counter was last raised
+    uint64_t paid_until;     // the rate limit: each raise moves this time on by one period
+    uint64_t quiet_until;    // no periodic report is sent before then
+    int64_t urgent;          // the value when another broker was fenced; it is sent once despite quiet_until
+    uint32_t serving;        // unfenced brokers at the last check
 };
 
-// How far the node is with its stop.
+// The phases of the node's shutdown.
 enum node_phase {
     NODE_RUNNING,
     NODE_LEAVING, // the broker gives its leaderships away
-    NODE_CLOSED,  // nothing more is asked of anybody
+    NODE_CLOSED,  // no more requests are sent
 };
-// How far the broker is with the controller. It goes back only for a new incarnation, and at the stop.
+// How far the broker's registration has come. It goes back only for a new incarnation, and at shutdown.
 enum broker_phase {
     BROKER_UNREGISTERED,
     BROKER_REGISTERED,
-    BROKER_ADMITTED, // the state has this incarnation's registration, and no leadership of an earlier one
+    BROKER_ADMITTED, // the image has this run's registration, and no leadership of an earlier run
 };
 
 struct node {
     struct service svc;
-    struct meta *m;
+    struct meta *m; // the metadata state and its images
     struct node_host host;
-    struct raft *raft;
-    const struct raft_status *status;
-    struct fiber_wait fibers;
+    struct raft *raft;                // the quorum and its log
+    const struct raft_status *status; // the quorum's current status, owned by `raft`
+    struct fiber_wait fibers;         // counts the fibers of node_spawn, for which the shutdown waits
     struct fiber_cond changed; // broadcast after each change of the image or of the quorum, and at the stop
     enum node_phase phase;
-    uint64_t leaving_since; // ns
+    uint64_t leaving_since; // when the shutdown began
     bool failed;            // the host was notified, and stops the node
     // loader.c
-    bool due;          // the worker is to read and publish
-    bool stale;        // there is something that the image does not show
-    bool acls_checked; // the start has seen the ACLs
+    bool due;          // node_work has to run
+    bool stale;        // the state has changes that the image does not show
+    bool acls_checked; // check_acls has passed its first check, the only one that is fatal
     int64_t published; // the last offset whose effects every reactor has
-    char err[400];
+    char err[400];     // why a record could not be applied
     // reconcile.c
-    struct held *held;
-    struct timer retry;
-    bool misplaced; // the metadata may name other directories than those where logs lie
+    struct held *held;  // hash table of topics, by id
+    struct timer retry; // republishes after a shard's error, and while a replica waits for its turn
+    bool misplaced;     // the metadata may lack a directory assignment, so requests_fiber has to check
     struct identity identity;
     struct history history;
     struct strays strays;
     // lifecycle.c
-    struct incarnation self;
-    struct incarnation_place here;
-    int64_t clean_epoch;
+    struct incarnation self;       // from the last run at first, then this run's
+    struct incarnation_place here; // identifies this directory and this boot of the kernel
+    int64_t clean_epoch;           // the broker epoch of the last clean shutdown, or -1
     enum broker_phase broker;
-    bool listening; // node_host.serving was called
-    bool lingers;   // the stop gives its clients time to learn that it leads nothing
-    bool beat_due;
-    uint32_t cordons_sent;    // cordons_reported, in the last heartbeat
-    bool cordons_need_level;  // in the last image
+    bool listening;           // node_host.serving was called
+    bool lingers;             // the shutdown gives clients time to learn that the broker leads nothing
+    bool beat_due;            // a heartbeat is to be sent at once
+    uint32_t cordons_sent;    // bits: the cordoned directories in the last heartbeat
+    bool cordons_need_level;  // in the last image, metadata.version was too low for the cordon
     int32_t controller_epoch; // of the last active controller that was known
-    uint64_t dir_failed_at;   // ns: since when the controller has not heard of it; 0: it knows all
+    uint64_t dir_failed_at;   // when a directory failed of which the controller has not heard; 0: none
     // disk_rollback.c
-    uint32_t doubts; // being looked into
-    bool went_back;
+    uint32_t doubts; // suspected rollbacks that are being checked
+    bool went_back;  // a rollback is confirmed, so the broker has to register again
     struct progress progress;
     struct monitor monitor;
     struct resigning resign;
     struct contact contact;
     struct reach reach;
-    struct clock_poll *clock_poll; // the one that is under way, or NULL
+    struct clock_poll *clock_poll; // the poll that is under way, or NULL
     // channel.c
     struct peer lanes[LANES];
-    // By API, the versions of the controller that a lane reached last. Every reactor reads them.
+    // By API key, the versions that the most recently used controller supports. Every reactor reads them.
     _Atomic int16_t controller_min[PEER_KEYS], controller_max[PEER_KEYS];
 };
 
-// Docker kills after 10 s. A stop's waits end so long after it began, but for the last responses and EndQuorumEpoch.
+// Docker kills a process after 10 s. So all waits of a shutdown end NODE_STOP_MS after it began. Only the last responses and
+// EndQuorumEpoch may take NODE_RESIGN_MS more.
 enum { NODE_STOP_MS = 6000, NODE_RESIGN_MS = 500 };
 
 static inline uint64_t node_stop_deadline(const struct node *n)
@@ -249,17 +278,28 @@ static inline bool node_admitted(const struct node *n)
 }
 
 // ---- node.c
-void node_spawn(struct node *n, fiber_fn fn, void *arg); // `fn` ends with fiber_wait_done(&n->fibers)
+// Starts a fiber of the node. `fn` has to end with fiber_wait_done(&n->fibers).
+void node_spawn(struct node *n, fiber_fn fn, void *arg);
+// Reports a fatal error to the program, which stops the node. Only the first error is reported, and the call returns.
 void node_fail(struct node *n, int rc, const char *fmt, ...) __attribute__((format(printf, 3, 4)));
-int node_store_incarnation(struct node *n);         // Fiber. 0 or -errno
-uint64_t node_in(const struct node *n, int64_t ms); // the clock so much later
+// Fiber. Writes n->self to sluice.incarnation, using the metadata log's reserve on a full disk. Returns 0 or -errno.
+int node_store_incarnation(struct node *n);
+// Returns the time `ms` from now.
+uint64_t node_in(const struct node *n, int64_t ms);
+// Returns whether the time `at` has come.
 bool node_past(const struct node *n, uint64_t at);
-uint64_t node_since(const struct node *n, uint64_t then); // ns; 0 for a time to come
+// Returns the ns since `then`; 0 if that is in the future.
+uint64_t node_since(const struct node *n, uint64_t then);
+// Converts a setting that is in ms.
 uint64_t node_setting_ns(const struct node *n, enum cfg_key ms);
+// Returns broker.session.timeout.ms, and at least 100 ms.
 uint64_t node_session_ns(const struct node *n);
-bool node_avoids_slow_nodes(const struct node *n); // sluice.slow.replica.removal is not turned off
-bool node_removes_slow_replicas(const struct node *n, const struct meta_topic *t); // from that topic's ISRs
-void node_pause(struct node *n, int64_t ms); // Fiber. Only the stop ends it early
+// Returns whether sluice.slow.replica.removal is on for this node.
+bool node_avoids_slow_nodes(const struct node *n);
+// Returns whether leaders remove slow replicas from the ISRs of that topic.
+bool node_removes_slow_replicas(const struct node *n, const struct meta_topic *t);
+// Fiber. Sleeps for `ms`, or until the shutdown begins.
+void node_pause(struct node *n, int64_t ms);
 
 // ---- members of struct meta_backend, which describes them
 void node_found(struct meta *m, const struct meta_topic *t, int32_t partition, uint32_t dir);
@@ -276,70 +316,92 @@ void reach_heartbeat(struct meta *m, struct meta_control *c);
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg);
 
 // ---- loader.c
-void node_work(struct meta *m);        // the worker's task: applies and publishes what was committed
-void loader_changed(void *node);       // raft_options.changed
-void loader_republish(struct node *n); // soon, though no record came
+// The task of the metadata worker: applies and publishes what was committed.
+void node_work(struct meta *m);
+// The quorum's callback raft_options.changed.
+void loader_changed(void *node);
+// Has a new image published soon, even if no record has arrived.
+void loader_republish(struct node *n);
 
 // ---- reconcile.c
 void reconcile_init(struct node *n);
 void reconcile_destroy(struct node *n);
-struct held *held_find(const struct node *n, const struct sl_uuid *id); // NULL: there is none
-struct held_part *reconcile_find(const struct node *n, const struct sl_uuid *topic,
-                                 uint32_t partition);                     // NULL: no log
-struct held *reconcile_topic(struct node *n, const struct meta_topic *t); // with all its partitions
-// Before the state forgets the topic, which no image may have had: notes what a deletion of its logs needs.
+// Returns the topic's entry, or NULL.
+struct held *held_find(const struct node *n, const struct sl_uuid *id);
+// Returns NULL if this broker has no log of the partition.
+struct held_part *reconcile_find(const struct node *n, const struct sl_uuid *topic, uint32_t partition);
+// Returns the topic's entry, after creating or growing it to cover all partitions.
+struct held *reconcile_topic(struct node *n, const struct meta_topic *t);
+// Call before the state forgets the topic, which may never have been in an image. Saves what the deletion of its logs has to know.
 void reconcile_note_last(struct node *n, struct held *h);
-bool reconcile_is_ours(const struct node *n, const struct meta_topic *t,
-                       uint32_t partition); // `t` may be NULL
+// Returns whether this broker is a replica of the partition. `t` may be NULL.
+bool reconcile_is_ours(const struct node *n, const struct meta_topic *t, uint32_t partition);
 
 // ---- history.c
-void history_load(struct node *n);                        // Fiber, at boot, when all logs are found
-void history_begin_snapshot(struct node *n, int64_t end); // before the state is cleared
-void history_end_snapshot(struct node *n);                // the state has all of it, if one was begun
-// After it was applied.
+// Fiber, at boot, once all logs are found. Scans the stored metadata log.
+void history_load(struct node *n);
+// Call before the state is cleared for a snapshot that ends at the offset `end`.
+void history_begin_snapshot(struct node *n, int64_t end);
+// Call when the state has the whole snapshot. Does nothing if none was begun.
+void history_end_snapshot(struct node *n);
+// Call after the record was applied.
 void history_note_record(struct node *n, int64_t offset, const uint8_t *p, size_t len);
-int64_t history_next_report(const struct node *n,
-                            int64_t last);            // the progress after `last`: even, and at least 2 more
-int64_t history_report_to_send(const struct node *n); // progress.stored, or 2 less if the report counts
-void history_note_connection(struct node *n); // heartbeats have a new one, perhaps to a restored quorum
+// Returns the progress that follows `last`: even, and at least 2 higher.
+int64_t history_next_report(const struct node *n, int64_t last);
+// Returns the progress for a registration: progress.stored, or 2 less if the report counts as proof of the history.
+int64_t history_report_to_send(const struct node *n);
+// Call when heartbeats have a new connection, which may lead to a restored quorum.
+void history_note_connection(struct node *n);
 
-// ---- stored_topics.c. Whether it is a sound record of that type. *out then points into it, and into the arena.
+// ---- stored_topics.c
+// Returns whether `p` is a valid metadata record of that type, and decodes it. *out then points into `p` and into the arena.
 bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, struct arena *arena);
 
 // ---- strays.c
-void strays_apply(struct node *n, const struct meta_image *img); // after identity_apply_notes
+// Call after identity_apply_notes. Makes replicas wait for strays that may be their only copy.
+void strays_apply(struct node *n, const struct meta_image *img);
 void strays_forget(struct node *n);
 void strays_fiber(void *node);
 
 // ---- identity.c
 void identity_init(struct node *n);
-// Fiber. True: a replica may be reported as lost, so nothing that the last run has sent may count any more. May clear self.whole.
+// Fiber. Returns true if a replica may be reported as lost. The broker then needs a new epoch, which voids all requests of the last run.
+// May clear n->self.whole.
 bool identity_before_registration(struct node *n, const struct meta_broker *registered);
-void identity_apply_notes(struct node *n, const struct meta_image *img); // with the first image after it
-// A stray has this partition's name, and its topic id (`has_id`) or none. True: the replica waits for it.
+// Call with the first image after the registration. Turns identity.noted into the state of single replicas.
+void identity_apply_notes(struct node *n, const struct meta_image *img);
+// A stray directory has this partition's name, and either its topic id (`has_id`) or none. Returns true if the replica has to wait for
+// the operator to put that stray back.
 bool identity_await_stray(struct node *n, const struct meta_topic *t, uint32_t index, bool has_id);
+// What reconcile.c has to do with the copies of a partition.
 struct identity_plan {
-    bool discard;   // delete all copies, and ask again
+    bool discard;   // delete all copies, and call identity_judge again
     bool set_aside; // rename all copies to -stray
-    int dir;        // of the log, if the action needs one; may be VERDICT_ANY_DIR
+    int dir;        // the log's directory number, if the action needs a log; may be VERDICT_ANY_DIR
 };
-// Sets x->action, for a replica of this node.
+// Decides about a replica of this node, and sets x->action.
 struct identity_plan identity_judge(struct node *n, const struct meta_topic *t, uint32_t index,
                                     struct held_part *x);
-void identity_log_chosen(struct node *n, const struct meta_partition *p,
-                         struct held_part *x);             // x->dir is set
-void identity_forget(struct node *n, struct held_part *x); // it is no replica of this node any more
-uint8_t identity_wanted_place(const struct held_part *x);  // that the metadata should name
-// Whether the assignment is to be repeated although the metadata shows it. Kafka's controller elects by the directories before a change.
+// Call once x->dir is the directory of the replica's log.
+void identity_log_chosen(struct node *n, const struct meta_partition *p, struct held_part *x);
+// Clears `x`, which is no longer a replica of this node.
+void identity_forget(struct node *n, struct held_part *x);
+// Returns the place that the metadata should name, or PLACE_NONE.
+uint8_t identity_wanted_place(const struct held_part *x);
+// Returns whether the assignment has to be sent again although the metadata shows it. Kafka's controller elects by the directories as
+// they were before a change.
 bool identity_repeats(const struct meta_partition *p, const struct held_part *x);
-bool identity_store(struct node *n); // Fiber. Writes sluice.doubt if it has changed. False: the node fails
+// Fiber. Writes sluice.doubt if it is out of date. After an error it calls node_fail and returns false.
+bool identity_store(struct node *n);
+// Implements node_caught_up_wait.
 void identity_caught_up(struct node *n, const struct node_doubt *d);
 
 // ---- lifecycle.c, controller_requests.c: fibers of the node
 void lifecycle_fiber(void *node);
 void requests_fiber(void *node);
-void lifecycle_check_cordons(struct node *n); // in a new image
-// The same features, for the two kinds of registration.
+// Call with each new image.
+void lifecycle_check_cordons(struct node *n);
+// Fills in the supported features of a broker's or a controller's registration, and leaves space for seven more in `array`.
 #define NODE_FILL_FEATURES(request, array)                                                                   \
     do {                                                                                                     \
         SL_ASSERT(meta_supported_n + 7 <= SL_ARRAY_LEN(array));                                              \
@@ -352,76 +414,101 @@ void lifecycle_check_cordons(struct node *n); // in a new image
         }                                                                                                    \
     } while (0)
 enum { NODE_FEATURES_MAX = 16 };
-void requests_alloc_pids(struct node *n, struct meta_pids *p); // Fiber
+// Fiber. Asks the controller for a block of producer ids. Sets p->error if that fails.
+void requests_alloc_pids(struct node *n, struct meta_pids *p);
 
 // ---- monitor.c
 void monitor_start(struct node *n);
+// Returns whether heartbeats should ask to be fenced, because the metadata is stalled.
 bool monitor_wants_fence(const struct node *n);
-// Whether this broker leads it, none of its followers in sync fetches, and the fault seems to be here.
+// Returns whether this broker leads the partition, none of its in-sync followers fetches, and the fault seems to be this broker's.
 bool monitor_all_silent(const struct node *n, const struct meta_partition *p);
+// Reports in the log and the broker's health that followers cannot reach this broker.
 void monitor_found_unreachable(struct node *n);
-void monitor_found_slow_disk(struct node *n); // a log directory is far slower than the followers' are
-bool monitor_slow_metadata(void *node, uint64_t lasted_ns, bool compared); // raft_options.slow
-// Of the active controller, with the arguments of remedy_for. True: the caller has to hand the quorum over.
+// Notes that a log directory is far slower than those of the followers.
+void monitor_found_slow_disk(struct node *n);
+// The quorum's callback raft_options.slow.
+bool monitor_slow_metadata(void *node, uint64_t lasted_ns, bool compared);
+// For the active controller, with the arguments of remedy_for. Returns true if the caller has to hand the quorum's leadership over.
 bool monitor_leaves_quorum(struct node *n, enum symptom symptom, uint64_t lasted_ns, unsigned facts);
 
 // ---- resign.c
 void resign_fiber(void *node);
-bool resign_is_due(const struct node *n); // there may be something to resign from
+// Returns whether there may be something to resign from.
+bool resign_is_due(const struct node *n);
+// Implements node_resign_wait.
 void resign_wish(struct node *n, const struct node_resignation *r);
-void resign_hand_over(struct node *n, struct node_hand_overs *q); // Fiber. node_hand_over_wait
-void resign_coordinators(struct node *n);                         // a link has been found dead
-// Fiber, before logs are removed for the image `is`. Leaders that it moves away learn their successors, and respond to their appends.
+// Fiber. Implements node_hand_over_wait.
+void resign_hand_over(struct node *n, struct node_hand_overs *q);
+// Call when a link was found dead. Starts to move this broker's transaction and share coordinators elsewhere.
+void resign_coordinators(struct node *n);
+// Fiber, before logs are removed for the image `is`. Tells the leaders that it reassigns to other brokers who succeeds them, so that they
+// can still respond to their waiting appends.
 void resign_complete_moves(struct node *n, const struct meta_image *was, const struct meta_image *is);
 struct kp_alter_partition_response;
-void resign_if_replaced(struct node *n,
-                        const struct kp_alter_partition_response *m); // Fiber. After an ISR proposal
+// Fiber, with the response to an ISR proposal. Ends the leaderships for which the response names a successor.
+void resign_if_replaced(struct node *n, const struct kp_alter_partition_response *m);
 void resign_destroy(struct node *n);
 
 // ---- clock_poll.c
 void clock_poll_fiber(void *node);
-void clock_poll_stop(struct node *n); // ends its requests
+// Aborts the requests in flight.
+void clock_poll_stop(struct node *n);
 
 // ---- contact.c
 void contact_fiber(void *node);
-bool contact_has_lasted(const struct node *n, uint64_t since); // no heartbeat has failed from then on (ns)
+// Returns whether heartbeats have succeeded without interruption since that time.
+bool contact_has_lasted(const struct node *n, uint64_t since);
+// Notes the result of a heartbeat.
 void contact_heartbeat(struct node *n, bool responded, bool fenced);
-void contact_stop(struct node *n); // ends its requests
+// Aborts the requests in flight.
+void contact_stop(struct node *n);
 
 // ---- reach.c
 void reach_fiber(void *node);
-int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX]); // returns how many brokers
+// Lists the brokers to which connection attempts fail, for a heartbeat. Returns their number.
+int32_t reach_unreachable(const struct node *n, int32_t out[REACH_HOSTS_MAX]);
 struct kp_broker_heartbeat_response;
 void reach_take_response(struct node *n, const struct kp_broker_heartbeat_response *m);
 enum { REACH_ANY = -1 };
-// Whether that broker, or any, cannot be reached from here, although the controller hears it.
+// Returns whether that broker, or any with REACH_ANY, is unreachable from here although the controller hears it. Always false on the
+// active controller.
 bool reach_link_is_dead(const struct node *n, int32_t broker);
 void reach_destroy(struct node *n);
 
 // ---- disk_rollback.c
-// Fiber. Waits for an image with all that is committed by now; false: none came.
+// Fiber. Waits for an image with everything that is committed by now. Returns false if none came in time.
 bool node_await_present(struct node *n);
-void rollback_settle(struct node *n, const struct node_doubt *d); // Fiber
-// Whether the broker, once unfenced, would lead by its disk's word alone, while another partition's leader can test that word.
+// Fiber. Implements node_doubt_wait.
+void rollback_settle(struct node *n, const struct node_doubt *d);
+// Returns whether the broker, once unfenced, could be elected from an ELR, while another partition's leader could first reveal that its
+// disk was rolled back.
 bool rollback_is_worth_waiting(const struct node *n);
 
 // ---- progress.c
-void progress_load(struct node *n); // Fiber, after the incarnation was loaded
-// Before this run has registered: whether the metadata has a higher counter than the disk had.
+// Fiber, after the incarnation was loaded.
+void progress_load(struct node *n);
+// Before this run has registered, returns whether the metadata has a higher counter than the disk had.
 bool progress_went_back(const struct node *n);
 void progress_raise_at_start(struct node *n); // Fiber
-void progress_raise_at_stop(struct node *n);  // Fiber; only if there were appends
+// Fiber; does nothing unless there were appends.
+void progress_raise_at_stop(struct node *n);
 void progress_fiber(void *node);
-bool progress_is_due(const struct node *n);             // that fiber has work
-bool progress_is_unreported(const struct node *n);      // the broker is to register again
-bool progress_has_own_controller(const struct node *n); // the active controller knows the counter
+// Returns whether progress_fiber should raise the counter.
+bool progress_is_due(const struct node *n);
+// Returns whether the broker has to register again to report the counter.
+bool progress_is_unreported(const struct node *n);
+// Returns whether the active controller is a Sluice that knows the counter.
+bool progress_has_own_controller(const struct node *n);
 
 // ---- channel.c
 void channel_init(struct node *n);
-void channel_follow_leader(
-    struct node *n); // ends what waits for a controller that is not the active one any more
-int channel_call(struct node *n, struct meta_ask *a); // Fiber. As META_ASK
-// Fiber. The same, for an answer that is not looked at beyond its numbers.
+// Drops the connections to a controller that is no longer the active one, so that their requests are retried.
+void channel_follow_leader(struct node *n);
+// Fiber. Sends a request to the active controller, with retries, as META_ASK does (meta.h). Returns 0 or -errno; -ESTALE if the
+// registration of an admitted broker has to be built again, because the connection is new.
+int channel_call(struct node *n, struct meta_ask *a);
+// Fiber. As channel_call, but frees the response's strings and arrays before it returns. Only its top-level numbers may be read.
 int channel_ask(struct node *n, int16_t api, const void *request, void *response, int64_t timeout_ms);
 
 #endif

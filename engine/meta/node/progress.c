@@ -1,8 +1,12 @@
-// All disks of a node can go back together, as with a restored snapshot of its machine. Nothing on them is newer
-// then, so the metadata has to be: the broker keeps a counter, its *progress*, and its registration has a copy.
+// Detects at startup that all disks of a node were rolled back together, as by restoring a snapshot of its machine. Nothing on those
+// disks is newer, so the evidence has to be in the cluster's metadata: the broker keeps a counter, its *progress*, and its registration
+// has a copy.
 //
-// The broker raises the counter at each start and after appends, makes it durable, and only then registers
-// again with it. A start that finds a higher one in the metadata is on an older disk.
+// The broker raises the counter at each start and after appends, makes it durable, and only then *reports* it by registering again
+// (lifecycle.c). Reports are rate limited. A start that finds a higher counter in the metadata than on the disk registers as a broker
+// that may have lost records.
+//
+// If the file cannot be written, a warning is logged and the old value stays. If it cannot be read, this start detects no rollback.
 //
 // <metadata.log.dir>/sluice.progress has the format of Kafka's offset checkpoints, with the one row `progress 0 N`.
 #include "engine/meta/node/node_private.h"
@@ -14,12 +18,13 @@
 #include <stdio.h>
 
 #define ROW_NAME "progress"
-static const int64_t PROGRESS_MAX = INT64_C(1) << 56; // of a value from the file, which may be damaged
+// Caps a value from the file, which may be corrupt.
+static const int64_t PROGRESS_MAX = INT64_C(1) << 56;
 
 enum {
-    BROKERS_PER_BEAT = 3, // so many report in one heartbeat interval, which bounds the metadata log's growth
+    BROKERS_PER_BEAT = 3, // brokers that report in one heartbeat interval; bounds the metadata's growth
     BURST = 8,            // reports that may follow each other sooner, after a quiet time
-    PAUSE_MS = 100,       // between those
+    PAUSE_MS = 100,       // the least time between such reports
     FOREIGN_MS = 60000,   // between reports to other controllers, which log and publish each one
 };
 
@@ -29,13 +34,14 @@ void progress_load(struct node *n)
     struct points rows;
     fiber_mutex_init(&n->progress.lock);
     int rc = points_load(&rows, n->m->dir, PROGRESS_FILE);
-    // A disk with an incarnation and no counter is from before the first report. An empty or damaged one shows nothing.
+    // A disk that has an incarnation but no counter is from before the first report, so its progress is 0. An empty disk or a corrupt
+    // file proves nothing, and gives -1.
     bool precedes = !rc && !rows.n && !sl_uuid_is_zero(&n->self.id);
     n->progress.found = precedes ? 0 : points_find(&rows, ROW_NAME, 0);
     points_free(&rows);
 }
 
-// The image leaves out registrations that change nothing but the progress.
+// Reads the metadata's state, because no new image is made for a registration that changes only the progress.
 static int64_t registered_progress(const struct node *n)
 {
     const struct broker_state *s = state_broker(n->m, n->m->id.node_id);
@@ -57,9 +63,9 @@ static int store(const struct node *n, int64_t value)
     return points_write(&rows, n->m->dir, PROGRESS_FILE);
 }
 
-// After a failure the last value still holds. The disk's health is judged elsewhere.
-// A start takes an odd value, and keeps it until it is registered. A run takes an even one above any that a start could have taken
-// meanwhile. So a clone that waits to register, and restarts, never gets ahead of an original that takes writes.
+// Fiber. Raises the counter and stores it. After a failure the last value still holds; the disk's health is judged elsewhere.
+// A start takes an odd value, and keeps it until it is registered. A running broker takes an even value above any that a start could have
+// taken meanwhile. So a clone that waits to register, and restarts, never gets ahead of an original that takes writes.
 static void raise_counter(struct node *n, bool starts)
 {
     struct progress *x = &n->progress;
@@ -91,7 +97,8 @@ bool progress_has_own_controller(const struct node *n)
     return false;
 }
 
-// Kafka's controllers before 3.7.1 fence a broker that registers again. With one broker there is no other replica to elect.
+// Kafka's controllers before 3.7.1 fence a broker that registers again, so they get no reports. Nor is one needed in a cluster of one
+// broker, which has no other replica to elect.
 static bool can_report(const struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -99,6 +106,7 @@ static bool can_report(const struct node *n)
            (progress_has_own_controller(n) || meta_feature_level(img, "metadata.version") >= MV_AMENDS);
 }
 
+// Returns the record bytes that all reactors have appended in this run.
 static uint64_t appended_bytes(const struct node *n)
 {
     struct reactor_group *g = reactor_get_group(n->m->r);
@@ -121,6 +129,7 @@ static uint32_t serving_brokers(const struct node *n)
     return count;
 }
 
+// Returns the mean time between this broker's reports.
 static uint64_t period_ns(const struct node *n)
 {
     uint32_t beats = (n->m->image->pub.brokers_n + BROKERS_PER_BEAT - 1) / BROKERS_PER_BEAT;
@@ -128,7 +137,8 @@ static uint64_t period_ns(const struct node *n)
     return progress_has_own_controller(n) ? own : SL_MAX(own, FOREIGN_MS * NODE_MS);
 }
 
-// When another broker goes, this one may become the replica that is elected by its disk's word.
+// A report is due after appends, within the rate limit. It is due at once when another broker was fenced, because this broker may then be
+// elected on the strength of its disk alone.
 bool progress_is_due(const struct node *n)
 {
     const struct progress *x = &n->progress;
@@ -136,7 +146,7 @@ bool progress_is_due(const struct node *n)
            (x->paid_until <= reactor_now(n->m->r) + BURST * period_ns(n) || serving_brokers(n) < x->serving);
 }
 
-// It has a fiber of its own, because heartbeats must not wait for the disk.
+// Raises the counter, and has the heartbeat loop report it. This is a fiber of its own, because heartbeats must not wait for the disk.
 void progress_fiber(void *node)
 {
     struct node *n = node;

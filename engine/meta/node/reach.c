@@ -1,8 +1,13 @@
-// This file finds dead links between nodes, and tells them from dead hosts, which keep their sessions; see docs/internals/health.md.
+// Finds dead network links between nodes, and tells them from dead hosts. A dead host is left to its session timeout, but a dead link
+// fences nobody, so work has to move away from it. See docs/internals/health.md and slow-nodes.md.
 //
-// Nodes hear from each other twice a second, by fetches of partitions and of the metadata. When one falls silent they connect to its
-// listener. Its kernel accepts or refuses however busy the process is, so only a dead host or link lets the attempt time out.
-// Attempts are timed in steps, so that a pause of this process fails none.
+// 1. Nodes hear from each other twice a second, through fetches of partitions and of the metadata.
+// 2. When a broker falls silent, this node tries to connect to its listener. The kernel there accepts or refuses however busy the process
+//    is, so only a dead host or link makes the attempt fail. Attempts are timed in steps, so that a pause of this process fails none.
+// 3. A broker names the hosts that it cannot reach in its heartbeats, which makes it a *witness*. The response says which of those the
+//    controller still hears. If attempts keep failing meanwhile, the link is dead, and the broker moves its coordinators (resign.c).
+// 4. If the active controller cannot reach a broker and there is no witness, the controller's own link is dead. It then resigns, provided
+//    that another controller would let writes continue.
 #include "engine/base/must.h"
 #include "engine/meta/control/control.h"
 #include "engine/meta/node/node_private.h"
@@ -13,27 +18,28 @@
 #include "proto/gen/broker_heartbeat_response.h"
 
 enum {
-    STEP_MS = 125,
-    ATTEMPT_STEPS = 4,
-    QUIET_MS = 250, // beyond the longest wait of a fetch, before the first attempt
-    METADATA_WAIT_MS = 500,
-    FAILURES = 2,          // in a row, for a verdict
-    SESSION_MIN_MS = 2000, // a shorter one ends before any verdict
+    STEP_MS = 125,          // between two passes over the hosts
+    ATTEMPT_STEPS = 4,      // an attempt fails at this step; it begins at step 1
+    QUIET_MS = 250,         // silence beyond the longest wait of a fetch, before the first attempt
+    METADATA_WAIT_MS = 500, // the longest wait of a fetch of the metadata
+    FAILURES = 2,           // failed attempts in a row that make a host unreachable
+    SESSION_MIN_MS = 2000,  // a shorter session timeout would expire first, so the detection is off
 };
 
+// What this node knows about reaching one other broker. Times are ns on the reactor's clock.
 struct reach_host {
     struct reach_host *next;
     int32_t id;
-    struct link link;
-    bool open;           // the link
-    uint32_t steps;      // of the attempt under way; 0: there is none
-    uint32_t failures;   // since it was last heard
-    uint32_t alive_from; // their number since when the controller has been hearing it; 0: it does not
-    bool link_is_dead;   // stays set until it is heard
-    bool is_too_old;     // and the log has said so
+    struct link link;    // the connection of an attempt
+    bool open;           // `link` is open, or still closing
+    uint32_t steps;      // steps of the attempt under way; 0: there is none
+    uint32_t failures;   // failed attempts since the broker was last heard
+    uint32_t alive_from; // `failures` when the controller began to report hearing it; 0: it does not
+    bool link_is_dead;   // stays set until the broker is heard again
+    bool is_too_old;     // the warning about its release has been logged
     uint64_t reached_at; // when an attempt last succeeded
-    uint64_t beat_at;    // on the active controller: its last heartbeat
-    int32_t witness;     // and a broker that cannot reach it; -1: none
+    uint64_t beat_at;    // on the active controller: the broker's last heartbeat
+    int32_t witness;     // on the active controller: a broker that cannot reach it either; -1: none
 };
 
 static struct reach_host *find(const struct node *n, int32_t id)
@@ -45,6 +51,7 @@ static struct reach_host *find(const struct node *n, int32_t id)
 }
 
 // ---- attempts ---------------------------------------------------------------------------------------------------------------
+// A change is sent to the controller in a heartbeat at once, unless the link is already known to be dead.
 static void set_failures(struct node *n, struct reach_host *h, uint32_t failures)
 {
     if (failures == h->failures)
@@ -71,12 +78,14 @@ static void end_attempt(struct reach_host *h)
     h->open = h->open && !link_closed(&h->link);
 }
 
-// An error of this host, such as a lack of file descriptors, says nothing against the other.
-static bool is_unanswered(const struct link *l)
+// Returns whether the other host has not reacted so far. A local error, such as a lack of file descriptors, is no evidence against that
+// host.
+static bool has_no_response(const struct link *l)
 {
     return !l->met || l->why == -ETIMEDOUT || l->why == -EHOSTUNREACH || l->why == -ENETUNREACH;
 }
 
+// Begins a connection attempt, or advances it by one step.
 static void attempt(struct node *n, struct reach_host *h, const struct meta_endpoint *at)
 {
     if (!h->steps) {
@@ -86,7 +95,7 @@ static void attempt(struct node *n, struct reach_host *h, const struct meta_endp
         link_open(&h->link, n->m->r, "probe", at->host, at->port);
         h->open = true;
         h->steps = 1;
-    } else if (!is_unanswered(&h->link)) {
+    } else if (!has_no_response(&h->link)) {
         h->reached_at = reactor_now(n->m->r);
         set_failures(n, h, 0);
         end_attempt(h);
@@ -96,6 +105,7 @@ static void attempt(struct node *n, struct reach_host *h, const struct meta_endp
     }
 }
 
+// Returns the time of the last replica fetch from that broker, or of its last response to one.
 static uint64_t replicated_at(const struct node *n, int32_t broker)
 {
     uint64_t fetched = n->host.health->fetched_at[health_follower(broker)],
@@ -114,13 +124,14 @@ static bool is_quiet(const struct node *n, uint64_t since, uint64_t wait_ns)
     return node_past(n, since + SL_MAX(wait_ns, METADATA_WAIT_MS * NODE_MS) + QUIET_MS * NODE_MS);
 }
 
-// One that was reached for a session without any fetch shares no partition with this broker any more.
+// Returns whether replication traffic, last seen at `since`, is overdue. A broker that has stayed reachable for a session timeout without
+// any fetch no longer shares a partition with this one.
 static bool is_missed(const struct node *n, uint64_t since, uint64_t wait_ns)
 {
     return since && is_quiet(n, since, wait_ns) && !node_past(n, since + node_session_ns(n));
 }
 
-// NULL: the broker is of no interest.
+// Returns the endpoint to probe, or NULL if the broker is fenced or unknown, or the detection is off.
 static const struct meta_endpoint *address_of(const struct node *n, int32_t id)
 {
     const struct meta_broker *b = meta_find_broker(&n->m->image->pub, id);
@@ -134,9 +145,9 @@ static const struct meta_endpoint *address_of(const struct node *n, int32_t id)
 static void step_host(struct node *n, struct reach_host *h)
 {
     const struct meta_endpoint *at = address_of(n, h->id);
-    bool is_suspect = // a dead link may outlast the session, since neither end is fenced
-        h->failures ||
-        is_missed(n, replicated_at(n, h->id), node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS));
+    // Once an attempt has failed, probing goes on. A dead link may outlast the session timeout, since neither end is fenced.
+    bool is_suspect = h->failures || is_missed(n, replicated_at(n, h->id),
+                                               node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS));
     if (!at || !meta_active(n->m))
         h->witness = -1;
     if (at && is_suspect && is_quiet(n, heard_at(n, h), 0)) {
@@ -167,7 +178,8 @@ static bool is_unreachable(const struct node *n, const struct reach_host *h)
     return h->failures >= FAILURES && address_of(n, h->id) && has_feature(n, h->id);
 }
 
-// Kafka's controller does not say whom it hears. But in two sessions it would have fenced a dead host.
+// Returns whether the controller hears that broker. Kafka's controller does not say, but it would have fenced a dead host within two
+// session timeouts.
 static bool is_alive(const struct node *n, const struct reach_host *h,
                      const struct kp_broker_heartbeat_response *m)
 {
@@ -178,7 +190,8 @@ static bool is_alive(const struct node *n, const struct reach_host *h,
             node_past(n, SL_MAX(heard_at(n, h), n->contact.since) + 2 * node_session_ns(n)));
 }
 
-// Attempts have to fail while the controller hears that broker: a host may just have died, or come back.
+// A link counts as dead only if two more attempts fail while the controller hears that broker, since the host may just have died or come
+// back.
 void reach_take_response(struct node *n, const struct kp_broker_heartbeat_response *m)
 {
     for (struct reach_host *h = n->reach.hosts; h; h = h->next) {
@@ -208,13 +221,16 @@ static bool fetches_metadata(const struct node *n, int32_t id)
     return id != n->m->id.node_id && !is_quiet(n, raft_fetched_at(n->raft, id), 0);
 }
 
+// Takes a broker's heartbeat on the active controller: responds with the unreachable brokers that this node still hears, and notes the
+// sender as a witness for all that it names.
 void reach_heartbeat(struct meta *m, struct meta_control *c)
 {
     const struct kp_broker_heartbeat_request *in = c->request;
     struct kp_broker_heartbeat_response *out = c->response;
     struct node *n = m->node;
     uint32_t count = (uint32_t)SL_MIN(SL_MAX(in->unreachable_brokers_n, 0), REACH_HOSTS_MAX);
-    if (in->broker_id == m->id.node_id) // it shares the controller's links
+    // This node's own broker shares the controller's links, so it is no independent witness.
+    if (in->broker_id == m->id.node_id)
         return;
     out->heard_brokers = count ? arena_zalloc(c->arena, count * sizeof(int32_t)) : NULL;
     for (uint32_t i = 0; i < count && out->heard_brokers; i++)
@@ -233,7 +249,8 @@ void reach_heartbeat(struct meta *m, struct meta_control *c)
     }
 }
 
-// Whether a leader would remove that follower from the ISR. Only brokers that find dead links count as syncing, and two must remain.
+// Returns whether a leader would remove that follower from the ISR (the census of isr_census.h counts who would remain). Only brokers
+// that detect dead links count as syncing to disk, and two of them must remain.
 static bool can_spare(const struct node *n, const struct meta_topic *t, const struct meta_partition *p,
                       int32_t follower)
 {
@@ -252,7 +269,7 @@ static bool can_spare(const struct node *n, const struct meta_topic *t, const st
            census_suffices(&rest, &all, least);
 }
 
-// Whether another follower would have reported it if it missed their leader too.
+// Returns whether another in-sync replica would have reported the partition's leader if it could not reach it either.
 static bool has_possible_witness(const struct node *n, const struct meta_partition *p)
 {
     for (const struct reach_host *h = n->reach.hosts; h; h = h->next)
@@ -269,6 +286,7 @@ static bool is_witnessed(const struct reach_host *h)
     return h->witness >= 0;
 }
 
+// Returns whether another voter is fetching, and so could take over.
 static bool has_successor(const struct node *n)
 {
     struct raft_node voters[RAFT_VOTERS_MAX];
@@ -278,8 +296,8 @@ static bool has_successor(const struct node *n)
     return false;
 }
 
-// Under another controller both ends of the link remove each other from their ISRs. Where they could not, that broker is better fenced
-// after its session: writes would wait for replica.lag.time.max.ms.
+// Under another controller, both ends of the link would remove each other from their ISRs. Returns false if some partition does not allow
+// that. Its writes would then wait for replica.lag.time.max.ms, so it is better that `broker` is fenced after its session timeout.
 static bool successor_would_help(const struct node *n, int32_t broker)
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -298,8 +316,8 @@ static bool successor_would_help(const struct node *n, int32_t broker)
     return helps && has_successor(n);
 }
 
-// A broker that cannot reach the controller changes no ISR, so its writes wait for this node's replicas. The wait is for witnesses,
-// which may have had their last response later than this node.
+// Resigns as the active controller if only this node cannot reach a broker. That broker can change no ISR, so its writes wait for this
+// node's replicas. The duration leaves out one fetch wait, to give witnesses time: they may have heard the broker later than this node.
 static void leave_dead_link(struct node *n)
 {
     uint64_t fetch_ns = SL_MAX(node_setting_ns(n, CFG_REPLICA_FETCH_WAIT_MAX_MS), METADATA_WAIT_MS * NODE_MS);
@@ -320,7 +338,7 @@ static void leave_dead_link(struct node *n)
 }
 
 // ---- the fiber --------------------------------------------------------------------------------------------------------------
-// Any controller may be the next active one.
+// Adds the image's new brokers to the hosts. One controller with the feature enables the detection, since any may be the next active one.
 static void follow_image(struct node *n)
 {
     const struct meta_image *img = &n->m->image->pub;
@@ -339,7 +357,8 @@ static void follow_image(struct node *n)
     }
 }
 
-// A registration alone proves nothing: after an upgrade of a stopped cluster it stays until its broker returns.
+// Warns once about a broker whose release is too old for a rolling upgrade, but only after replicating with it. A registration alone
+// proves nothing: after an upgrade of a stopped cluster it stays until its broker returns.
 static void warn_if_too_old(const struct node *n, struct reach_host *h)
 {
     if (h->is_too_old || !replicated_at(n, h->id))

@@ -1,14 +1,24 @@
-// Before an image is published, the logs on this broker's disks are made to match it. Who leads and follows is engine/repl's.
+// Makes the logs on this broker's disks match a new metadata image, before that image is published. Who leads and who follows is decided
+// later, in engine/repl. node.held has an entry for each topic, and only *unsettled* topics, which have changed or need another try, are
+// visited. node_reconcile does this:
 //
-// Nothing is touched before the broker is admitted: an image from before its registration may lack topics that the last life has
-// acknowledged records of. A log is deleted only for a record that says so, or a snapshot that proves it (history.c). One of a topic
-// that the image merely lacks is renamed to NAME.ID-stray and kept.
+// 1. It removes the logs of partitions that are no longer this broker's.
+// 2. It asks identity.c which copy is each replica, removes the other copies, and has the shards create or configure the logs.
+// 3. It lists in the image the replicas that are *withheld*, which must neither lead nor follow, and notes whether the controller has to
+//    be sent directory assignments.
+//
+// Nothing is touched before the image has this run's registration, because an older image may lack topics for which the last run has
+// acknowledged records. A log is deleted only for a record that says so, or a snapshot that proves it (history.c). If the image merely
+// lacks the topic, the log becomes a *stray*: it is renamed to NAME.ID-stray and kept.
+//
+// A log that cannot be created, as on a full disk, is tried again within a second. One that cannot be removed is left for the next start.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/base/must.h"
 
 #include <stdlib.h>
 
+// The longest pause before another try, and the most requests to open logs that may stay in flight.
 enum { RETRY_MS = 1000, OPENING_MAX = 64 };
 
 static void *must(void *p)
@@ -18,7 +28,7 @@ static void *must(void *p)
     return p;
 }
 
-// ---- what is here -----------------------------------------------------------------------------------------
+// ---- the table of local logs ------------------------------------------------------------------------------
 struct held *held_find(const struct node *n, const struct sl_uuid *id)
 {
     struct held *h = NULL;
@@ -26,6 +36,7 @@ struct held *held_find(const struct node *n, const struct sl_uuid *id)
     return h;
 }
 
+// Returns the topic's entry with at least `parts_n` partitions. Growing it moves h->parts.
 static struct held *held_get(struct node *n, const struct sl_uuid *id, uint32_t parts_n)
 {
     struct held *h = held_find(n, id);
@@ -102,6 +113,7 @@ bool reconcile_is_ours(const struct node *n, const struct meta_topic *t, uint32_
            meta_role_of(&t->partitions[partition], n->m->id.node_id) != META_ABSENT;
 }
 
+// Counts the logs in each directory, for the placement of new ones.
 static void count_logs(const struct node *n, struct placing *pl)
 {
     for (const struct held *h = n->held; h && n->m->id.dirs_n > 1; h = h->hh.next)
@@ -110,7 +122,8 @@ static void count_logs(const struct node *n, struct placing *pl)
 }
 
 // ---- logs that go -----------------------------------------------------------------------------------------
-// Removes those whose `sole` is that of `run`. Returns whether it sets a log aside.
+// Removes the topic's logs that are no longer this broker's. `t` is NULL if the image lacks the topic. One call takes only the partitions
+// whose `sole` equals that of `run`. Returns whether a log becomes a stray.
 static bool remove_of_topic(struct node *n, struct meta_drop *run, struct held *h, const struct meta_topic *t)
 {
     uint32_t count = 0;
@@ -133,7 +146,7 @@ static bool remove_of_topic(struct node *n, struct meta_drop *run, struct held *
     return count && stray;
 }
 
-// Removes the copies of a partition, except those in the directories `spared`.
+// Deletes the copies of a partition, or renames them if `stray`, except in the directories whose bits are set in `spared`.
 static void remove_copies(struct node *n, struct held *h, int32_t index, uint32_t spared, bool stray)
 {
     struct held_part *x = &h->parts[index];
@@ -170,8 +183,8 @@ static void remove_logs(struct node *n, const struct meta_image *was, const stru
     for (struct held *h = n->held, *next; h; h = next) {
         next = h->hh.next;
         h->unproven = false;
-        h->error =
-            KERR_NONE; // the shard has said what it could not remove, and the next start finds it again
+        // The shard has logged what it could not remove, and the next start finds it again.
+        h->error = KERR_NONE;
         if (h->unsettled && !meta_find_topic_id(is, &h->id))
             held_drop(n, h);
     }
@@ -183,7 +196,7 @@ static bool needs_settings(const struct meta_topic *was, const struct meta_topic
     return !was || i >= was->partitions_n || was->partitions[i].replicas_n != is->partitions[i].replicas_n;
 }
 
-// Takes those off `wanted` that are opened together with partition `first`. Returns how many.
+// Moves the partitions that can be opened in one request with partition `first` from `wanted` to `ids`. Returns their number.
 static uint32_t gather(const struct held *h, const struct meta_topic *t, uint32_t first, bool *wanted,
                        int32_t *ids)
 {
@@ -199,12 +212,13 @@ static uint32_t gather(const struct held *h, const struct meta_topic *t, uint32_
     return count;
 }
 
+// Returns whether identity.c has decided that the replica leads or follows, and so needs a log.
 static bool has_log(const struct held_part *x)
 {
     return x->judged && (x->action == VERDICT_SERVE || x->action == VERDICT_CATCH_UP);
 }
 
-// Leaves a replica that is to lead or follow with one log, which may have to be created.
+// Has identity.c judge the replica. If it is to lead or follow, leaves it with exactly one log, which may still have to be created.
 static void choose_log(struct node *n, struct held *h, const struct meta_topic *t, uint32_t index,
                        struct placing *pl)
 {
@@ -234,7 +248,8 @@ static void choose_log(struct node *n, struct held *h, const struct meta_topic *
     identity_log_chosen(n, p, x);
 }
 
-// `was`: the topic whose settings its logs have; NULL: they get them anew.
+// Has the shards create or configure the topic's logs. `was` is the topic in the previous image if its settings are unchanged, or else
+// NULL, and then all logs get the settings again.
 static void open_of_topic(struct node *n, struct meta_open *run, struct held *h, const struct meta_topic *was,
                           const struct meta_topic *t, struct placing *pl)
 {
@@ -262,8 +277,9 @@ static void open_of_topic(struct node *n, struct meta_open *run, struct held *h,
     free(wanted);
 }
 
-// What could not be made, on a full disk say, is tried again. The same timer ends the wait of a replica that is in line.
-// Turns are a session apart, so it runs several times in a session: two replicas must not resume at once.
+// Marks the logs as open, and sets the retry timer for topics with an error, as on a full disk. The same timer serves replicas that wait
+// for their turn to be elected (identity.c). Their turns are a session timeout apart and must not coincide, so it fires several times in
+// a session.
 static void settle(struct node *n)
 {
     int64_t retry_ms = SL_MIN((int64_t)RETRY_MS, (int64_t)(node_session_ns(n) / 4 / 1000000) + 1);
@@ -277,7 +293,7 @@ static void settle(struct node *n)
     }
 }
 
-// Images pass unseen while the broker is not admitted: the first one after that is compared with every log.
+// Images are skipped until one has this run's registration, so that one has to be compared with every log.
 static void unsettle(struct node *n)
 {
     for (struct held *h = n->held; h; h = h->hh.next) {
@@ -291,9 +307,10 @@ static void unsettle(struct node *n)
 // ---- what the controller and the reactors have to know ------------------------------------------------------
 struct summary {
     struct meta_replica_id *withheld;
-    uint32_t withheld_n, withheld_cap, waiting;
+    uint32_t withheld_n, withheld_cap, waiting; // `waiting`: replicas that wait for a missing directory
 };
 
+// Collects the topic's withheld replicas, and notes whether the metadata lacks the directory that one of its replicas should have.
 static void sum_up_topic(struct node *n, struct held *h, const struct meta_topic *t, struct summary *s)
 {
     h->unusual = false;
@@ -305,7 +322,7 @@ static void sum_up_topic(struct node *n, struct held *h, const struct meta_topic
         bool misplaced = place && !sl_uuid_eq(&p->directory, &n->identity.places[place]);
         h->unusual |= withheld || misplaced || identity_repeats(p, x);
         n->misplaced |= misplaced || identity_repeats(p, x);
-        // Kafka's controller holds no election for an assignment, but does when it unfences the broker.
+        // Kafka's controller holds no election after an assignment, but does when it unfences the broker. So assign first.
         n->identity.unreported |=
             misplaced && version_partition(n->m) >= 1 && (withheld || p->leader == NO_LEADER);
         s->waiting += withheld && x->action == VERDICT_WAIT;

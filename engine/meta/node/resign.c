@@ -1,11 +1,15 @@
-// A broker leaves ISRs, and gives up its leaderships with them, where it cannot do the work and another
-// replica can.
+// Takes this broker out of ISRs, and so out of leaderships, where it cannot do the work and another replica can. A *resignation* is an
+// AlterPartition whose new ISR is the present one without the sender. This file sends such requests in three cases:
 //
-// A resignation is an AlterPartition whose new ISR is the present one without the sender. Kafka's controllers
-// refuse that as invalid. Under those the broker has itself fenced for a moment, which takes it out of every ISR.
-// A disk that is only slow is no reason for that.
+// - resign_fiber: a log directory is full or stalled, storage has asked for it (a *wish*), or no follower reaches this leader. It repeats
+//   the request until the metadata image shows the change. It goes by the image and not by the shards' partitions, because a full disk
+//   has replicas whose logs could not be created.
+// - resign_hand_over: leaders have *drained*, so that their followers have all records, for an election, a slow disk or a shutdown. The
+//   response names the successors, which the reactors then see before this node's metadata log has them (engine/meta/successors.h).
+// - resign_coordinators: a link to another broker is dead, so the transaction and share coordinators move elsewhere.
 //
-// It goes by the image and not by the shards' partitions: a full disk has replicas whose logs could not be created.
+// Kafka's controllers refuse a resignation as invalid. In the first case the broker then *bounces*: it has itself fenced for a moment,
+// which takes it out of every ISR. It does not bounce for a disk that is only slow, or if that would cause an unclean election.
 #include "engine/meta/node/node_private.h"
 
 #include "engine/base/must.h"
@@ -21,22 +25,27 @@ typedef struct kp_alter_partition_request_partition_data out_part;
 typedef struct kp_alter_partition_request_broker_state out_member;
 typedef struct kp_alter_partition_response_partition_data in_part;
 
-enum { PARTS_MAX = NODE_HAND_OVERS_MAX, LOGGED_MAX = 100 }; // of a request
+// The most partitions in one request, and the most of them that are logged.
+enum { PARTS_MAX = NODE_HAND_OVERS_MAX, LOGGED_MAX = 100 };
 enum { ASK_MS = 2000, SLOW_ASK_MS = 5000, PAUSE_MIN_MS = 100, PAUSE_MAX_MS = 1000, IDLE_MS = 60000 };
+// How long the resignation of a failed leader waits at most for the shards to drain.
 enum { DRAIN_MS = 3500 };
-enum { BOUNCES_MAX = 6 }; // doublings of the time between two
-enum { IMAGE_MS = 50 };   // after an election, for this broker's own metadata log
+// How often the pause between two bounces doubles.
+enum { BOUNCES_MAX = 6 };
+// How long to wait after an election for this broker's own metadata log to show it.
+enum { IMAGE_MS = 50 };
 
 static const char UNREACHABLE[] = "followers cannot reach this broker";
 
+// A partition from which storage has asked to resign.
 struct resign_wish {
     UT_hash_handle hh;
     struct node_replica key;
-    const char *why;
-    uint64_t since;
+    const char *why; // a static string, for the log
+    uint64_t since;  // when it asked, in ns on the reactor's clock
 };
 
-// ---- which ------------------------------------------------------------------------------------------------------------------
+// ---- which partitions to leave ----------------------------------------------------------------------------------------------
 static bool can_leave(const struct node *n, const struct meta_partition *p)
 {
     return p->leader != NO_LEADER && p->isr_n > 1 && meta_ids_have(p->isr, p->isr_n, n->m->id.node_id);
@@ -60,7 +69,7 @@ void resign_wish(struct node *n, const struct node_resignation *r)
     fiber_cond_broadcast(&n->changed);
 }
 
-// Those that are fulfilled or cannot be; or all.
+// Drops the wishes that are fulfilled or cannot be fulfilled, or all of them.
 static void wishes_drop(struct node *n, bool all)
 {
     for (struct resign_wish *w = n->resign.wishes, *next; w; w = next) {
@@ -79,7 +88,8 @@ void resign_destroy(struct node *n)
     wishes_drop(n, true);
 }
 
-// Shards have noticed the failure by then. They bound the time for which their leaders drain, unless they are blocked.
+// Returns whether it is time to resign after a failure at `failed_at`. remedy_for waits until the shards have noticed the failure, and a
+// leader also waits while they drain. The shards bound that time themselves, unless they are blocked; DRAIN_MS covers that case.
 static bool must_leave(const struct node *n, const struct meta_partition *p, uint64_t failed_at)
 {
     if (p->leader == n->m->id.node_id && n->host.health->draining &&
@@ -88,7 +98,7 @@ static bool must_leave(const struct node *n, const struct meta_partition *p, uin
     return remedy_for(SYMPTOM_FAILED_REPLICA, node_since(n, failed_at), 0) == REMEDY_HAND_OVER;
 }
 
-// NULL: it stays.
+// Returns why this broker has to leave the partition's ISR, or NULL if it stays.
 static const char *reason(const struct node *n, const struct meta_topic *t, uint32_t index)
 {
     const struct meta_partition *p = &t->partitions[index];
@@ -106,11 +116,12 @@ static const char *reason(const struct node *n, const struct meta_topic *t, uint
 }
 
 // ---- the request ------------------------------------------------------------------------------------------------------------
+// One AlterPartition request that is being built.
 struct resignations {
-    struct arena arena;
+    struct arena arena; // holds the request's arrays and the response
     struct kp_alter_partition_request request;
-    out_part *parts;
-    uint32_t n, unreachable; // partitions; those of them whose followers are silent
+    out_part *parts;         // the partitions of all topics; space for PARTS_MAX
+    uint32_t n, unreachable; // the number of partitions, and of those whose followers are silent
 };
 
 static void begin(const struct node *n, struct resignations *r)
@@ -122,6 +133,7 @@ static void begin(const struct node *n, struct resignations *r)
     r->request.topics = must_array(&r->arena, PARTS_MAX, sizeof(out_topic));
 }
 
+// Adds the partition with its present ISR less the broker `leaves`. With NO_LEADER the ISR stays as it is.
 static void add_without(struct resignations *r, const struct meta_topic *t, uint32_t index, int32_t leaves)
 {
     struct kp_alter_partition_request *m = &r->request;
@@ -176,7 +188,7 @@ static uint32_t count_errors(const struct kp_alter_partition_response *m, int16_
     return count;
 }
 
-// False: there is no response for the single partitions.
+// Fiber. Sends the request. Returns false if it has failed as a whole, so that there are no results for single partitions.
 static bool call(struct node *n, struct resignations *r, uint32_t timeout_ms,
                  struct kp_alter_partition_response *m)
 {
@@ -194,7 +206,8 @@ static bool call(struct node *n, struct resignations *r, uint32_t timeout_ms,
 }
 
 // ---- under a controller that takes no resignation -----------------------------------------------------------------------------
-// Partitions that have no other replica in sync get their leader back a moment later, unless an unclean election comes first.
+// Returns a topic that could lose records in a bounce, or NULL. A partition with no other in-sync replica gets its leader back a moment
+// later, unless an unclean election comes first.
 static const struct meta_topic *would_lose_records(const struct meta_image *img)
 {
     for (uint32_t i = 0; i < img->topics_n; i++) {
@@ -207,7 +220,8 @@ static const struct meta_topic *would_lose_records(const struct meta_image *img)
     return NULL;
 }
 
-// Such a controller does not check that the successors are alive. Silent ones that it has not fenced by now are.
+// Has the next heartbeats ask to be fenced. A controller that takes no resignations does not check that the successors are alive. So if
+// the only reason is silent followers, this first waits a session timeout, in which the controller would fence dead ones.
 static void bounce(struct node *n, const struct resignations *r)
 {
     struct resigning *x = &n->resign;
@@ -230,7 +244,7 @@ static void bounce(struct node *n, const struct resignations *r)
 }
 
 // ---- leaders that have drained ------------------------------------------------------------------------------------------------
-// NULL: the image has moved on.
+// Returns the topic, or NULL if the image shows that the partition has changed since the hand-over began.
 static const struct meta_topic *still_led(const struct node *n, const struct node_hand_over *h)
 {
     const struct meta_topic *t = meta_find_topic_id(&n->m->image->pub, &h->replica.topic_id);
@@ -245,7 +259,8 @@ static bool leads_any(const struct node *n, const struct node_hand_overs *q)
     return false;
 }
 
-// Responses have the order of their requests, so the search begins at the last match. NULL: it was not asked for.
+// Returns the entry for a partition of the response, or NULL. A response has the order of its request, so the search begins at the last
+// match, *at.
 static struct node_hand_over *find_asked(struct node_hand_overs *q, uint32_t *at, const struct sl_uuid *topic,
                                          int32_t partition)
 {
@@ -265,7 +280,8 @@ static void note_successor(struct node *n, const struct meta_topic *t, const in_
     successors_note(&n->m->successors, t, in->partition_index, &next);
 }
 
-// Returns whether this request has ended the leadership. FENCED_LEADER_EPOCH is what a request gets whose first response was lost.
+// Returns whether this request has ended the leadership. A repeated request whose first response was lost gets FENCED_LEADER_EPOCH, which
+// may name the successor too.
 static bool take_result(struct node *n, struct node_hand_over *h, const in_part *in)
 {
     const struct meta_topic *t = still_led(n, h);
@@ -301,7 +317,7 @@ static void take_results(struct node *n, struct node_hand_overs *q,
         meta_distribute(n->m);
 }
 
-// Other controllers skip these tagged fields.
+// Reports the hand-overs that are in progress or postponed. Controllers other than Sluice's skip these tagged fields.
 static void add_report(struct resignations *r, const struct node_hand_overs *q)
 {
     struct kp_alter_partition_request *m = &r->request;
@@ -333,7 +349,7 @@ void resign_hand_over(struct node *n, struct node_hand_overs *q)
     if ((r.n || q->reports) && call(n, &r, SLOW_ASK_MS, &m)) {
         q->unsupported_in =
             !q->elects && !q->stops && count_errors(&m, KERR_INVALID_REQUEST) ? n->status->epoch : 0;
-        // Clients that are sent on too early are refused by the successor too, and back off.
+        // Wait briefly for the metadata. Clients that are redirected before the successor knows are refused there too, and back off.
         for (uint64_t until = node_in(n, IMAGE_MS); q->elects && leads_any(n, q) && !node_past(n, until);)
             fiber_cond_wait(&n->changed, until);
         take_results(n, q, &m);
@@ -346,8 +362,8 @@ void resign_hand_over(struct node *n, struct node_hand_overs *q)
     arena_free(&r.arena);
 }
 
-// A leader that was replaced while its metadata is stuck would acknowledge acks=1 for ever. Its followers have gone, so it proposes to
-// shrink the ISR, and the refusal names its successor.
+// A leader that was replaced while its metadata is stuck would acknowledge acks=1 for ever. But its followers have gone, so it proposes
+// to shrink the ISR, and the controller's refusal names its successor.
 void resign_if_replaced(struct node *n, const struct kp_alter_partition_response *m)
 {
     bool any = false;
@@ -387,16 +403,17 @@ void resign_complete_moves(struct node *n, const struct meta_image *was, const s
 }
 
 // ---- coordinators beside a dead link ------------------------------------------------------------------------------------------
-// Those that exchange requests with the leaders of partitions.
+// The topics of the coordinators that exchange requests with the leaders of partitions.
 static const char *const COORDINATORS[] = {"__transaction_state", "__share_group_state"};
 
-// By partition of such a topic: the first leader epoch in which this broker has led it since the link was found dead; -1: none.
+// For each partition of such a topic, the first leader epoch in which this broker has led it since the link was found dead; -1: none.
 struct turns {
     int32_t *v;
     uint32_t n, cap;
 };
 
-// Who leaves the ISR next; -1: nobody. Those behind the link go first, so that none of them becomes the successor.
+// Returns the broker that leaves the ISR next, or -1 if fewer than min.insync.replicas are reachable. Replicas behind the dead link go
+// before the leader, so that none of them becomes the successor.
 static int32_t next_to_leave(const struct node *n, const struct meta_topic *t, const struct meta_partition *p)
 {
     int32_t leaves = p->leader;
@@ -410,8 +427,8 @@ static int32_t next_to_leave(const struct node *n, const struct meta_topic *t, c
     return reachable >= (uint32_t)t->config->min_insync_replicas ? leaves : -1;
 }
 
-// The broker that a partition comes back from may have had the same reason to resign, so each hands it over once. Only the preferred
-// leader does so again, because elections return it there.
+// Returns whether this broker may hand the partition over. A successor may have the same reason to resign and hand it back, so each
+// broker does so only once. The preferred leader does so every time, because elections return the partition to it.
 static bool take_turn(const struct node *n, const struct meta_partition *p, int32_t *first_epoch)
 {
     if (p->leader != n->m->id.node_id)
@@ -443,7 +460,7 @@ static void collect_coordinators(struct node *n, struct resignations *r, const c
     }
 }
 
-// False: the controller takes no resignation.
+// Fiber. Sends one round of requests. Returns false if the controller does not support resignations.
 static bool move_coordinators(struct node *n, struct turns *turns)
 {
     struct kp_alter_partition_response m;
@@ -473,8 +490,8 @@ static void coordinators_fiber(void *node)
     fiber_wait_done(&n->fibers);
 }
 
-// A coordinator has to reach every leader, and each of them has to reach it. Its successor's epoch fences markers that are still on
-// their way, which a request by way of a third broker would not.
+// A coordinator and every leader have to reach each other, so the coordinator moves to a third broker. The successor's epoch fences
+// transaction markers that are still in flight, which relaying through that broker would not.
 void resign_coordinators(struct node *n)
 {
     if (n->resign.moves_coordinators || !node_admitted(n) || SL_CANARY(COORDINATOR_KEEPS_DEAD_LINK))
@@ -517,13 +534,14 @@ bool resign_is_due(const struct node *n)
 void resign_fiber(void *node)
 {
     struct node *n = node;
-    int64_t asked_by = -1; // the image of the last request
+    int64_t asked_by = -1; // the offset of the image on which the last request was based
     int pause = PAUSE_MIN_MS;
     while (!node_leaving(n)) {
         int64_t offset = n->m->image->pub.offset;
         wishes_drop(n, false);
         if (!resign_is_due(n) || !resign_once(n, offset != asked_by)) {
-            fiber_cond_wait(&n->changed, node_in(n, IDLE_MS)); // the monitor wakes it while there is cause
+            // monitor.c wakes this fiber while there is a cause.
+            fiber_cond_wait(&n->changed, node_in(n, IDLE_MS));
             continue;
         }
         pause = offset == asked_by ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;

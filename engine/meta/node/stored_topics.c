@@ -1,3 +1,8 @@
+// Gives recovery the topic ids and replica sets in the node's own metadata log, before that log is applied (stored_topics.h).
+//
+// The first lookup scans the newest snapshot and the log after it. It decodes only TopicRecord, PartitionRecord and
+// PartitionChangeRecord, and keeps the latest values in tables (`struct points` maps a name and a partition to a number). Records that
+// cannot be decoded are skipped. A read error is remembered, and every lookup then finds nothing.
 #include "engine/meta/node/stored_topics.h"
 
 #include "engine/base/must.h"
@@ -20,7 +25,7 @@ bool stored_record_decode(const uint8_t *p, size_t n, uint8_t type, void *out, s
            k->decode(out, p + HEADER_BYTES, n - HEADER_BYTES, p[2], arena) >= 0;
 }
 
-// A set that is null has not changed.
+// Stores how many brokers other than this one are in `ids`. A null array (n < 0) means that the record leaves the set unchanged.
 static void note_set(const struct stored_topics *all, struct points *set, const struct sl_uuid *topic,
                      int32_t partition, const int32_t *ids, int32_t n)
 {
@@ -69,7 +74,7 @@ int stored_topics_find(struct stored_topics *all, struct meta *m, const char *na
     return all->error;
 }
 
-// -1: not known.
+// Returns how many other brokers the partition has in `set`, or -1 if that is not known.
 static int64_t others_in(const struct points *set, struct stored_topics *all, struct meta *m,
                          const char *name, int32_t partition)
 {

@@ -1,3 +1,11 @@
+// Tracks *strays*: partition directories that were renamed to TOPIC-N.ID-stray instead of being deleted.
+//
+// 1. At startup strays_find lists them, with the topic id in each one's partition.metadata.
+// 2. With the first metadata image after the registration, strays_apply matches them with topics. If a stray may be a partition's only
+//    copy, identity.c keeps that replica offline, and an error in the log tells the operator how to put the stray back.
+// 3. strays_fiber counts the strays on the disks for a metric, whenever a log has been renamed.
+//
+// A stray whose topic id cannot be read is matched by its name. A count that fails is repeated later.
 #include "engine/meta/node/strays.h"
 
 #include "engine/base/must.h"
@@ -8,7 +16,8 @@
 
 #include <stdio.h>
 
-enum { RECOUNT_MS = 10000 }; // while there are any, since the operator removes them
+// The pause between counts while there are strays, since the operator may remove them at any time.
+enum { RECOUNT_MS = 10000 };
 
 static bool is_stray(void *arg, const struct io_dirent *e)
 {
@@ -31,7 +40,7 @@ int strays_find(struct meta *m, uint32_t dir)
         if (s.partition < 0)
             continue;
         (void)snprintf(path, sizeof(path), "%s/%s", m->id.dirs[dir].path, name);
-        (void)log_read_id(path, &s.topic_id); // one that cannot be read counts as missing
+        (void)log_read_id(path, &s.topic_id); // an unreadable id stays zero, like a missing one
         s.name = must_have(strdup(name));
         MUST_ROOM(all->v, all->n, all->cap);
         all->v[all->n++] = s;
@@ -40,7 +49,7 @@ int strays_find(struct meta *m, uint32_t dir)
     return rc;
 }
 
-// The longest names have lost the end of their topic.
+// Returns whether the stray may belong to the topic. In a directory name of the maximum length, the topic name may be truncated.
 static bool may_be_of(const struct stray *s, const struct meta_topic *t)
 {
     if (!sl_uuid_is_zero(&s->topic_id))

@@ -1,7 +1,17 @@
+// Decides what a cluster node does with one of its replicas, from the copies on its disks and the directory that the metadata names. The
+// result is the *verdict*; verdict.h has the inputs. The first case that applies counts:
+//
+// 1. The named directory is missing, and may return or hold the only records: wait for it.
+// 2. The partition has no other replica: serve whatever is left.
+// 3. The metadata says LOST: follow the leader, and name a real directory again once that is safe.
+// 4. The log is intact: serve it. If it may lack cached records or has a gap, treat it as in 3 and 5, but with the directory's *unsynced
+//    id* in place of LOST. A replica with that id in the metadata is *marked*.
+// 5. Otherwise the log may have lost records: report it as LOST, so that no controller elects it.
 #include "engine/meta/node/verdict.h"
 
 #include "engine/base/canary.h"
 
+// Prefers the named directory, unless only other directories have a copy. Then the longest copy is taken.
 static struct verdict with_best_copy(enum verdict_action action, const struct replica_facts *f)
 {
     if (f->named >= 0 && (!f->copies || f->copies >> f->named & 1))
@@ -9,8 +19,8 @@ static struct verdict with_best_copy(enum verdict_action action, const struct re
     return (struct verdict){.action = action, .dir = f->copies ? f->longest : VERDICT_ANY_DIR};
 }
 
-// Kafka's controllers keep a LOST replica in the ELR. It would be elected as soon as it names a directory.
-// Kafka's also elect the last known leader once the ELR is empty, and up to 4.2 any assignment empties it.
+// Returns whether a LOST or marked replica may name its directory again. Kafka's controllers keep such a replica in the ELR, and would
+// elect it as soon as it does. They also elect the last known leader once the ELR is empty, and up to 4.2 any assignment empties it.
 static bool doubt_has_ended(const struct replica_facts *f)
 {
     bool electable = f->electable || (f->led_last && !f->has_leader && !f->only_original);
@@ -19,7 +29,8 @@ static bool doubt_has_ended(const struct replica_facts *f)
     return f->has_leader ? f->in_sync || f->caught_up : f->given_up;
 }
 
-// The missing directory may have records that no other replica has, and LOST would erase its name.
+// Returns whether to wait for a missing directory. It may have records that no other replica has, and LOST would erase its id from the
+// metadata.
 static bool awaits_directory(const struct replica_facts *f)
 {
     if (f->given_up || (SL_CANARY(MISSING_DIR_IS_EMPTY) && !f->copies))
@@ -29,7 +40,8 @@ static bool awaits_directory(const struct replica_facts *f)
     return !f->has_leader && (f->sole || f->electable || f->led_last || f->only_original || f->copies);
 }
 
-// Without a copy in the named directory, a single one elsewhere was moved by hand, or its move was undone.
+// Returns whether the log is not known to be short, and it is clear which copy to use. If the named directory has no copy, a single copy
+// elsewhere was moved by hand, or its move was undone.
 static bool is_intact(const struct replica_facts *f)
 {
     bool several = (f->copies & (f->copies - 1)) != 0;
@@ -52,7 +64,8 @@ struct verdict verdict_of(const struct replica_facts *f)
     bool unknown_place = f->named == NAMED_LOST && f->sole && f->dir_offline && !f->copies;
     if ((f->named == NAMED_MISSING || unknown_place) && awaits_directory(f))
         return (struct verdict){.action = VERDICT_WAIT, .dir = VERDICT_ANY_DIR};
-    if (f->sole) // whatever it has is all that is left of the partition
+    // Whatever this node has is all that is left of the partition.
+    if (f->sole)
         return with_best_copy(VERDICT_SERVE, f);
     if (f->named == NAMED_LOST)
         return with_best_copy(doubt_has_ended(f) ? VERDICT_SERVE : VERDICT_CATCH_UP, f);
