@@ -1,12 +1,17 @@
-// With write caching, a cluster node may sometimes count records that are only in its memory.
+// Decides when a replica in a cluster may use write caching, and so acknowledge records that are only in memory.
 // docs/internals/replication.md has the rules.
 //
-// A replica that has done so may come back from a crash with less than it has acknowledged, and the next start has to know. So the log
-// gets the topic's write.caching only while its flag is durable (store.h), and the flag goes only when those records are.
+// Such a replica may come back from a crash with less than it has acknowledged, and the next start has to know. So it has a *flag*: an
+// entry in a small file of its shard (engine/log/journal/store.h). The log gets the topic's write.caching only once the flag is durable.
+// When caching is turned off, the flag is removed only after the cached records are durable. One fiber for each shard rewrites the file.
+//
+// If that write fails for a lack of space or another resource, it is retried, and replicas without a flag keep syncing meanwhile. Any
+// other error takes the log directory offline.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/must.h"
 
+// The pause before the flags are checked or written again.
 static const uint64_t AGAIN_NS = 50ull * 1000 * 1000;
 
 static bool is_wanted(const struct caching *c)
@@ -19,6 +24,7 @@ static bool is_in_force(const struct caching *c)
     return is_wanted(c) && (c->flag == FLAG_DURABLE || SL_CANARY(CACHING_UNFLAGGED));
 }
 
+// Turns the log's write caching on or off to match is_in_force.
 static void update_log(struct part *p)
 {
     struct log_config cfg = *log_get_config(p->log);
@@ -39,9 +45,10 @@ static bool has_cached_records(const struct part *p)
 struct flag_list {
     struct store_log_id *v;
     uint32_t n, cap;
-    bool grows;
+    bool grows; // the list has a flag that is not durable yet
 };
 
+// Lists the partitions that need a flag. One that only waits for its cached records to become durable causes another pass.
 static void list_flags(struct shard *s, struct flag_list *list)
 {
     for (struct part *p = s->parts; p; p = p->hh.next) {
@@ -59,6 +66,7 @@ static void list_flags(struct shard *s, struct flag_list *list)
     }
 }
 
+// Fiber. Rewrites the file if its flags have changed, and then turns caching on for the new ones. Returns 0 or -errno.
 static int write_flags(struct shard *s)
 {
     struct flag_list list = {0};
@@ -141,8 +149,8 @@ void caching_change_shard(struct part *p, struct shard *from)
     review(p);
 }
 
-// ---- ends -------------------------------------------------------------------------------------------------------------------
-// After a crash of all nodes the coordinator may have completed a transaction, so any replica that can be elected needs its batches.
+// ---- appends ----------------------------------------------------------------------------------------------------------------
+// After a crash of all nodes the coordinator may have completed a transaction, so every electable replica needs its batches on disk.
 bool caching_must_sync(const struct part *p, const struct batch_info *b)
 {
     bool transactional = batch_info_is_transactional(b) && !SL_CANARY(TXN_REPLICATED_IN_MEMORY);
@@ -154,6 +162,6 @@ bool caching_must_sync(const struct part *p, const struct batch_info *b)
 void caching_on_append(struct part *p, const struct log_append *la)
 {
     struct caching *c = &p->replica->caching;
-    // The minimum forgets an end that a truncation has removed.
+    // The minimum drops an end that a truncation has removed.
     c->cached_end = la->cached ? la->last_offset + 1 : SL_MIN(c->cached_end, la->base_offset);
 }

@@ -1,12 +1,14 @@
-// A replica that is far behind its leader appends as background work, so that producers of other partitions do not wait for it.
+// Paces the appends of a follower that is far behind its leader, as after a restart or a reassignment. They are background work, so that
+// producers of other partitions do not wait for them.
 //
-// - Its records go straight to their segments, in pieces that the I/O scheduler admits (IO_CATCH_UP, engine/log/direct.h).
-// - Their journal entries, and records that are too few for a write of their own, share commit groups with the producers'. So only a
-//   *slice* of them is appended at a time, and the next when that one's groups are durable.
-// - The floor: for each byte that arrives at their leaders the disk *owes* such replicas more than a byte. While it owes any,
-//   a *window* that grows with the debt may be in flight. So they gain on their leaders whatever else the disk does.
+// - The records go straight to their segments, in pieces that the I/O scheduler admits (IO_CATCH_UP, engine/log/direct.h).
+// - Their journal entries, and responses that are too small for a write of their own, share commit groups with the producers' records. So
+//   only a *slice*, a limited number of bytes, is appended at a time. The next slice begins when the commit groups of the last are
+//   durable.
+// - Such replicas still have to gain on their leaders, whatever else the disk does. So for each byte that arrives at their leaders, the
+//   disk *owes* them 1.5 bytes. While it owes any, a *window* of bytes that grows with the debt may be in flight.
 //
-// engine/repl/catch_up.c decides which replicas those are. The shard's reactor only; no function suspends.
+// engine/repl/catch_up.c decides which replicas are behind. Call these functions only on the shard's reactor. None suspends or fails.
 #ifndef SLUICE_ENGINE_SHARD_REPLICATION_CATCH_UP_H
 #define SLUICE_ENGINE_SHARD_REPLICATION_CATCH_UP_H
 
@@ -16,43 +18,47 @@
 struct part;
 struct shard;
 
-// The RackId in the Fetch requests of such replicas. Their pace says nothing of their speed, and no producer is to wait for it.
+// The RackId in the Fetch requests of such replicas. It tells the leader that their pace says nothing about their speed, and that no
+// producer is to wait for them.
 #define CATCH_UP_RACK "sluice.catch.up"
 enum {
-    // Unless the link is the limit. Long enough to hide the round trips between two responses, and short enough that a partition gets
-    // its turn before much more has arrived than the ordinary fetcher takes at once.
+    // The size of a Fetch response, unless the network is the limit. It is large enough to hide the round trip between two responses, and
+    // small enough that a partition gets its turn before much more has arrived than the ordinary fetcher takes at once.
     CATCH_UP_RESPONSE_BYTES = 4 << 20,
-    CATCH_UP_WINDOW_MAX = IOSCHED_URGENT_BYTES,
-    // Of the debt: one late round must not put a long queue in front of the commits.
+    CATCH_UP_WINDOW_MAX = IOSCHED_URGENT_BYTES, // bytes; bounds what the debt adds to the window
+    // The window grows by the debt divided by this, so that one late round does not put a long queue in front of the commits.
     CATCH_UP_WINDOW_PART = 16,
 };
 
-// Of one shard.
+// The state of one shard.
 struct catch_up {
-    struct list_node waiting; // struct replica: they have records for a later slice
+    struct list_node waiting; // the replicas (struct replica) that have records for a later slice
     uint64_t spent, sequence; // the cost of the present slice in bytes, and its last commit group
-    uint64_t counted_at;      // when `owed` last changed
+    uint64_t counted_at;      // when `owed` last changed, in ns on the reactor's clock
     int64_t owed;             // bytes; negative while the replicas gain faster than they must
 };
 
+// Returns the window in bytes; 0 while nothing is owed.
 static inline uint64_t catch_up_window(const struct catch_up *c)
 {
     return c->owed > 0 ? IOSCHED_CALM_BYTES + (uint64_t)c->owed / CATCH_UP_WINDOW_PART : 0;
 }
 
-// Whether the follower's appends are background work from now on. They are not at first, nor after a change of its role.
+// Sets whether the follower's appends are background work. They are not at first, nor after a change of its role.
 void catch_up_set(struct part *p, bool background);
-// So many bytes have arrived at the follower's leader, while it has received `copied`. Returns its disk's window.
+// Updates the debt: `arrived` bytes have arrived at the follower's leader while the follower has received `copied`. Returns the new
+// window.
 uint64_t catch_up_account(struct part *p, uint64_t arrived, uint64_t copied);
 
-// For the shard itself.
+// The rest is called by the shard itself.
 void catch_up_init(struct shard *s);
-// The follower is about to append a response of so many bytes.
+// Call before the follower appends a response of that many bytes.
 void catch_up_begin(struct part *p, uint32_t bytes);
-// Before each batch. False: it has to wait, until append_resume.
+// Call before each batch. Returns false if the slice is used up; append_resume is then called for the partition when a new one begins.
 bool catch_up_admit(struct part *p);
-// After it. `direct`: log_writes_in_background before the append.
+// Call after each batch, with the commit group that has it. `direct` is what log_writes_in_background returned before the append.
 void catch_up_count(struct part *p, uint32_t bytes, uint64_t sequence, bool direct);
+// Call when the commit groups up to `sequence` are durable.
 void catch_up_on_durable(struct shard *s, uint64_t sequence);
 
 #endif

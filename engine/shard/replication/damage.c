@@ -1,4 +1,17 @@
-// See damage.h.
+// Checks and repairs segments that are corrupt or lack records (*damage*). damage.h has the interface, and engine/log/clean/repair.h
+// rewrites the files.
+//
+// 1. A sign of damage puts the partition on its reactor's list, which the reactor's first shard (the *front*) keeps. A fiber *visits*
+//    each listed partition every 100 ms, until nothing is left to repair.
+// 2. A visit reads each suspect segment, logs its damage, and repairs it locally if that is possible.
+// 3. Otherwise the replica resigns from the ISR, and engine/repl calls damage_repair to fetch the records from other replicas. In one
+//    *round* the replica asks once for each damaged segment.
+// 4. If a round finds no valid copy, the replica *tolerates* the damage: it rejoins the ISR, and readers get an error at those offsets.
+//    Another round follows under each new leader, and after growing pauses.
+//
+// A *gap* is records that are missing at the end of a segment. If all followers ask the leader for the same gap, no replica has it. The
+// leader then logs the loss and writes *fillers*, batches that stand in for those offsets. A write error during a repair takes the log
+// directory offline; after other errors the repair is tried again.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/must.h"
@@ -13,35 +26,37 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define VISIT_NS       (SECOND / 10)
-#define RETRY_NS       SECOND
-#define GAP_WAIT_NS    (2 * SECOND)  // for a follower to show that it has a part of the missing records
-#define RECHECK_NS     (10 * SECOND) // read errors may pass, and damage may grow; it doubles each time
+#define VISIT_NS    (SECOND / 10)
+#define RETRY_NS    SECOND
+#define GAP_WAIT_NS (2 * SECOND) // for a follower to show that it has a part of the missing records
+// Until damage is checked again, since read errors may pass and damage may grow. The pause doubles each time.
+#define RECHECK_NS     (10 * SECOND)
 #define RECHECK_MAX_NS (3600 * SECOND)
-enum {
-    NO_COPY_LAGS = 10
-}; // times replica.lag.time.max.ms, until a repair without a valid copy is tried again
+// The longest pause between rounds, as a multiple of replica.lag.time.max.ms.
+enum { NO_COPY_LAGS = 10 };
 
-#define EACH_DOUBTED(s, p)                                                                                   \
+#define EACH_SUSPECT_OR_DAMAGED(s, p)                                                                        \
     for (struct segment * (s) = log_doubted_segment((p)->log, -1); (s);                                      \
          (s) = log_doubted_segment((p)->log, (s)->base_offset))
 
-// Times are monotonic ns. In a *round* a replica asks the others once for each damaged segment.
+// The repair state of one partition. Times are monotonic ns.
 struct damage {
-    struct list_node node;
+    struct list_node node; // on damage_watch.parts
     struct part *part;
-    uint32_t counted; // in METRIC_SEGMENTS_UNREPAIRED
-    bool repairing;
-    uint64_t repair_after, alone_after; // with other replicas' copies, and without
-    uint64_t recheck_at, recheck_ns;
-    int32_t round_epoch;
-    uint64_t next_round; // UINT64_MAX while one is under way
-    uint64_t round_ns;   // the pause after it: other replicas may soon have more. It doubles each time
-    uint64_t
-        tolerated_until; // not 0: a round has failed, and the replica serves as it is; a leader does until then
+    uint32_t counted;                   // its damaged segments, as counted in METRIC_SEGMENTS_UNREPAIRED
+    bool repairing;                     // a fiber is rewriting one of its segments
+    uint64_t repair_after, alone_after; // the earliest next repair from other replicas, and local repair
+    uint64_t recheck_at, recheck_ns;    // when the damaged segments are checked again, and that pause
+    int32_t round_epoch;                // the leader epoch in which the last round began
+    uint64_t next_round;                // when the next round begins; UINT64_MAX while one is under way
+    uint64_t round_ns;                  // the pause after a round, which doubles each time
+    // Not 0: a round has failed, and the replica serves as it is. A leader does so only until this time.
+    uint64_t tolerated_until;
+    // The earliest times at which a failed read makes a tolerating leader resign again, a gap is accepted as lost, and the aborted
+    // transactions are read from the batches again.
     uint64_t pass_on_after, accept_after, aborts_after;
-    struct offset_range give_up; // the setting, as last seen
-    int32_t followers[64];       // the broker ids of the bits of segment_damage.lacking
+    struct offset_range give_up; // sluice.damage.give.up, as last seen
+    int32_t followers[64];       // the broker id for each bit of segment_damage.lacking
     uint32_t followers_n;
 };
 
@@ -55,7 +70,7 @@ static uint64_t no_copy_ns(const struct part *p)
     return NO_COPY_LAGS * part_owner(p)->lag_ns;
 }
 
-// Of a standalone broker, which acts on no_copy.
+// Returns whether this is a standalone broker's metadata log. That broker replaces the file from memory when no_copy is set.
 static bool is_metadata(const struct part *p)
 {
     return !strcmp(log_topic(p->log), METADATA_TOPIC);
@@ -71,7 +86,7 @@ static bool is_only_replica(const struct part *p)
     return !p->replica || (leads(p) && !p->replica->lead.peers_n);
 }
 
-// Nobody could take over and supply a copy.
+// Returns whether no other replica could take over the leadership and supply a copy.
 static bool is_on_its_own(const struct part *p)
 {
     return !p->replica || (leads(p) && !p->replica->lead.peers_in_sync);
@@ -87,9 +102,10 @@ static bool has_work(const struct part *p)
     return log_doubted_segment(p->log, -1) || log_lacks_aborts(p->log);
 }
 
+// Returns the first damaged segment for which this round has not yet failed to find a copy, or NULL.
 static struct segment *first_untried(const struct part *p)
 {
-    EACH_DOUBTED(s, p)
+    EACH_SUSPECT_OR_DAMAGED(s, p)
     {
         if (s->damage.cause && !s->damage.no_copy)
             return s;
@@ -98,7 +114,7 @@ static struct segment *first_untried(const struct part *p)
 }
 
 // ---- reports ------------------------------------------------------------------------------------------------------------------
-// From the first damaged byte and offset to the last.
+// Returns one range from the segment's first damaged byte and offset to its last.
 static struct damaged_range extent_of(const struct segment *s)
 {
     const struct segment_damage *d = &s->damage;
@@ -121,6 +137,8 @@ static void report_found(struct part *p, const struct segment *s)
     reactor_count(p->s->r, METRIC_SEGMENTS_DAMAGED, 1);
 }
 
+// No valid copy of the segment's damage was found, so this tells the operator what to do. If the batches are valid and only contradict
+// leader-epoch-checkpoint, they are served instead.
 static void note_no_copy(struct part *p, struct segment *s, const char *why)
 {
     char path[SL_PATH_BYTES];
@@ -129,14 +147,15 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
     long long first = r.from, last = r.upto - 1;
     segment_path(s, SEG_LOG, path, sizeof(path));
     bool metadata = is_metadata(p);
-    s->damage.no_copy = metadata || !s->damage.epochs_only; // other damage gets its turn after the next check
+    // With epochs_only, any other damage gets its turn after the next check.
+    s->damage.no_copy = metadata || !s->damage.epochs_only;
     if (!s->damage.no_copy) {
         sl_log(SL_WARN, "shard",
                "leader-epoch-checkpoint does not match valid batches, which are served as they are "
                "partition=%s-%d file=%s",
                topic, p->key.partition, path);
         log_distrust_epochs(p->log);
-        EACH_DOUBTED(other, p)
+        EACH_SUSPECT_OR_DAMAGED(other, p)
         {
             other->damage.suspect = true;
         }
@@ -158,7 +177,7 @@ static void note_no_copy(struct part *p, struct segment *s, const char *why)
 static void count_unrepaired(struct part *p)
 {
     uint32_t n = 0;
-    EACH_DOUBTED(s, p)
+    EACH_SUSPECT_OR_DAMAGED(s, p)
     {
         n += s->damage.cause != NULL;
     }
@@ -167,7 +186,8 @@ static void count_unrepaired(struct part *p)
 }
 
 // ---- missing records ----------------------------------------------------------------------------------------------------------
-// 0 if no bit is left: that broker never counts as lacking the records.
+// Returns the broker's bit in segment_damage.lacking. Returns 0 if no bit is left, and that broker then never counts as lacking the
+// records.
 static uint64_t bit_of(struct damage *d, int32_t broker)
 {
     for (uint32_t i = 0; i < SL_ARRAY_LEN(d->followers); i++) {
@@ -179,7 +199,7 @@ static uint64_t bit_of(struct damage *d, int32_t broker)
     return 0;
 }
 
-// NULL: it lacks nothing after its last byte.
+// Returns the offsets that are missing after the segment's last byte, or NULL.
 static const struct damaged_range *gap_of(const struct segment *s)
 {
     const struct segment_damage *d = &s->damage;
@@ -211,7 +231,8 @@ void damage_on_failed_probe(struct part *p, int64_t offset)
         s->damage.partly_held = true;
 }
 
-// A follower asks for the first offset that it lacks.
+// A follower asks for the first offset that it lacks. So a fetch at the start of a gap shows that it lacks the gap too, and a fetch
+// inside the gap shows that it has a part.
 static void note_lacking(struct part *p, int32_t follower, int64_t offset)
 {
     struct segment *s = log_segment_at(p->log, offset);
@@ -225,15 +246,15 @@ static void note_lacking(struct part *p, int32_t follower, int64_t offset)
     }
 }
 
-// Until the next crash.
+// Lets readers skip the gap. That is not stored, so it lasts only until the next crash.
 static void skip_gap(struct segment *s)
 {
     s->damage.lacks_end = false;
     s->damage.suspect = true;
 }
 
-// The local repair then puts fillers there, which outlast a crash, and which the followers fetch. If it cannot, as on a full disk,
-// readers skip the gap from the next visit on.
+// Accepts a gap as lost once every follower lacks it. The local repair then puts fillers there, which survive a crash, and which the
+// followers fetch. If it cannot, as on a full disk, readers skip the gap from the next visit on.
 static void accept_if_all_lack(struct part *p, struct segment *s)
 {
     const struct damaged_range *gap = p->damage->repairing ? NULL : gap_of(s);
@@ -255,7 +276,7 @@ static void accept_if_all_lack(struct part *p, struct segment *s)
 }
 
 // ---- repairing ----------------------------------------------------------------------------------------------------------------
-// Fiber. As log_repair.
+// Fiber. Runs log_repair on the segment, logs the outcome, and returns that function's result.
 static int repair(struct part *p, const struct segment *segment, struct repair_source *from)
 {
     char path[SL_PATH_BYTES];
@@ -266,7 +287,8 @@ static int repair(struct part *p, const struct segment *segment, struct repair_s
     p->damage->repairing = true;
     int64_t base = segment->base_offset;
     int rc = c ? log_repair(p->log, base, c, from) : -ENOMEM;
-    if (rc == REPAIRED_PARTLY) // readers need to know where the rest lies
+    // Readers need to know where the remaining damage lies.
+    if (rc == REPAIRED_PARTLY)
         (void)log_check_segment(log_segment_at(p->log, base));
     p->damage->repairing = false;
     compactor_destroy(c);
@@ -281,7 +303,8 @@ static int repair(struct part *p, const struct segment *segment, struct repair_s
         p->uncleanable = false;
         p->damage->aborts_after = 0;
         upkeep_trash_later(s);
-    } else if (rc == -EIO && !s->env.failed) { // of a write, which is never retried (S8)
+    } else if (rc == -EIO && !s->env.failed) {
+        // A write has failed. That is never retried, and takes the log directory offline (S8).
         background_fail(s, "repairing a segment", rc);
     } else if (rc && rc != -ECANCELED && rc != -ENODATA && rc != -ESTALE) {
         SL_LOG_EVERY(10000, SL_ERROR, "shard",
@@ -297,14 +320,15 @@ bool damage_awaits_repair(const struct part *p)
     return d && !d->tolerated_until && (d->repairing || has_work(p));
 }
 
-// The next segment of a round. A leader would rather resign, unless that is impossible or was of no use, or records are given up.
+// Returns the segment to repair next from other replicas, or NULL. A leader prefers to resign first. It repairs while leading only if it
+// cannot resign, if resigning was of no use, or if the operator has given the records up.
 static struct segment *next_to_repair(const struct part *p)
 {
     if (is_only_replica(p))
         return NULL;
     bool still_leads = p->replica->resigned_at && now_of(p) >= p->replica->resigned_at + HAND_OVER_WAIT_NS;
     bool any = !leads(p) || is_on_its_own(p) || still_leads || p->damage->tolerated_until;
-    EACH_DOUBTED(s, p)
+    EACH_SUSPECT_OR_DAMAGED(s, p)
     {
         if (s->damage.cause && !s->damage.no_copy && (any || log_may_give_up(s)))
             return s;
@@ -339,14 +363,16 @@ void damage_repair(struct part *p, struct repair_source *from)
     if ((rc == -ENODATA || rc == -EBADMSG) && s && s->damage.cause && !from->cancelled)
         note_no_copy(p, s, "the leader has no valid copy, nor has any replica that responds");
     else if (rc == -ESTALE && s && s->damage.cause && !from->cancelled)
-        s->damage.no_copy = true; // the next fetch truncates it
+        s->damage.no_copy = true; // the damage has diverged from the leader, so the next fetch truncates it
     else if (rc <= 0)
         d->repair_after = now_of(p) + (rc == -ECANCELED ? VISIT_NS : RETRY_NS);
-    if (from->needs_outcome) // the next leader may have a sound transaction index
+    // The outcome of a transaction is unknown. The next leader may have an intact transaction index, so this counts as a failed read.
+    if (from->needs_outcome)
         damage_on_failed_read(p, -1, base);
     shard_part_unref(p);
 }
 
+// Tries again at once if the operator has changed sluice.damage.give.up for this partition.
 static void follow_setting(struct part *p)
 {
     struct damage *d = p->damage;
@@ -358,7 +384,7 @@ static void follow_setting(struct part *p)
     d->give_up = *give_up;
 }
 
-// A replica tries again under each new leader, and now and then.
+// Begins a round under each new leader and after each pause. Ends the round when every damaged segment was tried in vain.
 static void plan_rounds(struct part *p)
 {
     struct damage *d = p->damage;
@@ -369,7 +395,7 @@ static void plan_rounds(struct part *p)
     if (p->replica->epoch != d->round_epoch || now_of(p) >= d->next_round) {
         d->round_epoch = p->replica->epoch;
         d->next_round = UINT64_MAX;
-        EACH_DOUBTED(s, p)
+        EACH_SUSPECT_OR_DAMAGED(s, p)
         {
             s->damage.no_copy = false;
         }
@@ -382,7 +408,7 @@ static void plan_rounds(struct part *p)
 }
 
 // ---- visits -------------------------------------------------------------------------------------------------------------------
-// Fiber. False: it is not known to be damaged, and `s` may be gone.
+// Fiber. Reads the segment's file, and reports new damage. Returns false if none was found, and `s` may then be gone.
 static bool check(struct part *p, struct segment *s)
 {
     struct damage *d = p->damage;
@@ -391,7 +417,8 @@ static bool check(struct part *p, struct segment *s)
     if (log_check_segment(s) <= 0)
         return false;
     struct damaged_range is = extent_of(s);
-    s->damage.no_copy &= is.from == was.from && is.upto == was.upto; // or else other offsets have to be named
+    // If the damage has changed, a new attempt has to be made, and its message has to name the new offsets.
+    s->damage.no_copy &= is.from == was.from && is.upto == was.upto;
     if (!known) {
         report_found(p, s);
         d->tolerated_until = d->next_round = 0;
@@ -402,7 +429,7 @@ static bool check(struct part *p, struct segment *s)
     return true;
 }
 
-// Fiber.
+// Fiber. Checks the segment if it is suspect, and repairs it if that needs no other replica.
 static void visit_segment(struct part *p, struct segment *s)
 {
     struct damage *d = p->damage;
@@ -420,7 +447,7 @@ static void visit_segment(struct part *p, struct segment *s)
     }
 }
 
-// Fiber.
+// Fiber. Visits each suspect or damaged segment of the partition, and frees the partition's state when no work is left.
 static void visit(struct part *p)
 {
     struct damage *d = p->damage;
@@ -440,7 +467,7 @@ static void visit(struct part *p)
         if (is_available(p) && (leads(p) || d->counted > counted))
             damage_resign(p);
     }
-    // A transaction may span several gaps, so this waits for the last repair.
+    // Rebuilds a lost list of aborted transactions. A transaction may span several gaps, so this waits for the last repair.
     if (log_lacks_aborts(p->log) && is_available(p) && !d->repairing && !first_untried(p) &&
         now_of(p) >= d->aborts_after && log_restore_aborts(p->log))
         d->aborts_after = now_of(p) + d->recheck_ns;
@@ -510,7 +537,8 @@ void damage_report(struct part *p, const struct log_damage *at)
     struct segment *s = log_segment_at(p->log, at->segment);
     if (!s)
         return;
-    s->lacks_end |= at->gap && is_only_replica(p); // readers skip it, and each start reports it
+    // Without another replica to ask, readers skip the gap, and each start reports it.
+    s->lacks_end |= at->gap && is_only_replica(p);
     if (at->gap && !s->damage.lacks_end && !s->damage.gap_accepted && !is_only_replica(p)) {
         s->damage.lacks_end = s->damage.suspect = true;
         s->damage.lacking = 0;
@@ -531,8 +559,8 @@ bool damage_doubt_gap(struct part *p, int64_t from, int64_t upto)
     return true;
 }
 
-// A leader whose own repair has failed resigns all the same when a reader needs the batch. A replica of Kafka or of an older release
-// may serve more as the leader. Not often: all copies may be damaged.
+// A leader whose own repair has failed resigns all the same when a reader needs the batch, because a replica of Kafka or of an older
+// release may serve more as the leader. It does so rarely, since all copies may be damaged.
 void damage_on_failed_read(struct part *p, int32_t follower, int64_t offset)
 {
     struct damage *d = p->damage;
@@ -554,7 +582,8 @@ int64_t damage_end(struct part *p, int64_t offset)
     for (uint32_t i = 0; i < s->damage.ranges_n; i++)
         if (s->damage.ranges[i].from <= offset && offset < s->damage.ranges[i].upto)
             return s->damage.ranges[i].upto;
-    p->damage->recheck_at = SL_MIN(p->damage->recheck_at, now_of(p) + RECHECK_NS); // it has grown
+    // No known range has this offset, so the damage has grown and needs another check soon.
+    p->damage->recheck_at = SL_MIN(p->damage->recheck_at, now_of(p) + RECHECK_NS);
     return offset;
 }
 
@@ -570,8 +599,8 @@ void damage_on_truncation(struct part *p)
     if (!p->damage)
         return;
     p->damage->next_round = 0;
-    damage_report(p, &(struct log_damage){
-                         .segment = INT64_MAX}); // the last segment is a new object, which knows of no damage
+    // The last segment is a new object after a truncation and knows of no damage, so it is checked again.
+    damage_report(p, &(struct log_damage){.segment = INT64_MAX});
 }
 
 // ---- start and stop -----------------------------------------------------------------------------------------------------------
@@ -588,7 +617,7 @@ void damage_start(struct shard *s)
         struct log_damage at;
         if (log_lacks_aborts(p->log))
             watch(p);
-        // A replica reports these with its first role.
+        // In a cluster, a replica reports what recovery has found when it gets its first role (replica.c).
         for (uint32_t i = 0; !s->cfg.clustered && log_next_finding(p->log, false, &i, &at);)
             damage_report(p, &at);
     }
@@ -603,7 +632,8 @@ void damage_forget(struct part *p)
 {
     if (!p->damage)
         return;
-    if (!shard_front(p->s)->stopping) // else the reactor may be gone
+    // During a shutdown the reactor may already be gone.
+    if (!shard_front(p->s)->stopping)
         reactor_count(p->s->r, METRIC_SEGMENTS_UNREPAIRED, -(uint64_t)p->damage->counted);
     list_remove(&p->damage->node);
     free(p->damage);

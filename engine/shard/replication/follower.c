@@ -1,6 +1,17 @@
-// A follower appends its leader's batches as they are, and truncates what its leader does not have.
+// The follower's side of replication: it appends its leader's batches unchanged, and truncates what the leader does not have. engine/repl
+// does the fetching; replica.h has the interface.
 //
-// The bytes are another broker's: what is wrong with them fails this partition, which fetches again, and nothing else.
+// 1. follower_position gives the offset to fetch from.
+// 2. follower_append checks the batches of the response and appends them. It pauses where a batch has to wait for memory, space or a
+//    roll, and follower_resume continues.
+// 3. The follower stays *busy* until the records are on disk or, with write caching, safe from a kill, because its next fetch
+//    acknowledges them. It then calls replica_owner.idle.
+//
+// If the leader reports a divergence or an offset out of range, a fiber truncates the log, or restarts it empty. A follower on a full
+// disk does not fetch, but still follows its leader's log start to free space.
+//
+// The bytes come from another broker, so a bad batch affects only this partition: the rest of the response is dropped, follower_position
+// returns the error once, and the partition fetches again.
 #include "engine/batch/legacy.h"
 #include "engine/shard/produce/producer_limit.h"
 #include "engine/log/cut/cut.h"
@@ -68,8 +79,8 @@ void follower_redirect(struct part *p, int32_t leader)
         watch_fire_part(p);
 }
 
-// ---- cuts -------------------------------------------------------------------------------------------------------------------
-static void say_cut(struct part *p, const struct log_ends *was)
+// ---- truncations ------------------------------------------------------------------------------------------------------------
+static void log_truncation(struct part *p, const struct log_ends *was)
 {
     struct log_ends is;
     log_get_ends(p->log, &is);
@@ -82,8 +93,8 @@ static void say_cut(struct part *p, const struct log_ends *was)
            loses ? ": acknowledged records are lost, as after an unclean election" : "");
 }
 
-// Ends the fiber of a truncation or a roll.
-static void cut_end(struct part *p, int rc)
+// Ends the fiber of a truncation or a roll. Continues the appends, or asks for the role that could not begin meanwhile.
+static void truncation_end(struct part *p, int rc)
 {
     struct shard *s = shard_front(p->s);
     log_release(p->log, LOG_OP_TRUNCATE);
@@ -97,16 +108,17 @@ static void cut_end(struct part *p, int rc)
     shard_fiber_ends(s);
 }
 
-// It goes to its end under any role: what a leader said to cut was never acknowledged, whoever leads by now.
-static void cut_fiber(void *arg)
+// The truncation is completed even if the role changes meanwhile: what a leader has said to truncate was never acknowledged, whoever
+// leads by now.
+static void truncation_fiber(void *arg)
 {
     struct part *p = arg;
     struct replica *x = p->replica;
     struct log_ends was;
     FIBER_AWAIT(part_changed(p), UINT64_MAX, !p->readers);
     int rc = log_acquire(p->log, LOG_OP_TRUNCATE, UINT64_MAX);
-    SL_ASSERT(!replica_leads(p) &&
-              !p->readers); // a leader never truncates, and the positions of readers would change
+    // A leader never truncates, and a truncation would invalidate the positions of readers.
+    SL_ASSERT(!replica_leads(p) && !p->readers);
     log_get_ends(p->log, &was);
     if (!rc)
         rc = x->cut_after  ? log_begin_after(p->log, x->cut_after)
@@ -120,47 +132,50 @@ static void cut_fiber(void *arg)
         p->journal_end = 0;
         p->uncleanable = false;
         damage_on_truncation(p);
-        say_cut(p, &was);
+        log_truncation(p, &was);
         upkeep_trash_later(p->s);
     }
-    cut_end(p, rc);
+    truncation_end(p, rc);
 }
 
-// As a truncation, it moves the log's end, so nothing is served and no role begins meanwhile.
+// Rolls to a new segment at replica.cut_at. Like a truncation this may move the log's end, so nothing is served and the replica cannot
+// begin to lead meanwhile.
 static void roll_fiber(void *arg)
 {
     struct part *p = arg;
     int rc = log_acquire(p->log, LOG_OP_TRUNCATE, UINT64_MAX);
     rc = rc ? rc : log_roll_at(p->log, p->replica->cut_at);
     disk_watch_error(p->s, rc);
-    cut_end(p, rc);
+    truncation_end(p, rc);
 }
 
-static void cut_spawn(struct part *p, fiber_fn fn, int64_t offset)
+static void truncation_spawn(struct part *p, fiber_fn fn, int64_t offset)
 {
     log_claim(p->log, LOG_OP_TRUNCATE);
     p->replica->cut_at = offset;
     p->refs++;
-    shard_spawn(shard_front(p->s), fn, p); // the partition may change its shard first
+    // The fiber belongs to the reactor's first shard, because the partition may move to another shard before it runs.
+    shard_spawn(shard_front(p->s), fn, p);
 }
 
-static void cut_begin(struct part *p, int64_t offset, bool anew)
+// Starts to truncate the log to `offset` or, if `anew`, to drop it and restart it empty there.
+static void truncation_begin(struct part *p, int64_t offset, bool anew)
 {
     SL_ASSERT(p->replica->role == REPLICA_FOLLOWS);
     p->replica->cut_anew = anew;
-    cut_spawn(p, cut_fiber, offset);
+    truncation_spawn(p, truncation_fiber, offset);
     watch_fire_part(p);
 }
 
 void follower_begin_anew(struct part *p, int64_t offset)
 {
-    cut_begin(p, offset, true);
+    truncation_begin(p, offset, true);
 }
 
 void follower_begin_after(struct part *p, struct log_history *h)
 {
     p->replica->cut_after = h;
-    cut_begin(p, h->end, true);
+    truncation_begin(p, h->end, true);
 }
 
 void follower_out_of_range(struct part *p, int64_t start, int64_t end)
@@ -168,14 +183,14 @@ void follower_out_of_range(struct part *p, int64_t start, int64_t end)
     struct log_ends e;
     log_get_ends(p->log, &e);
     if (end >= 0 && end < e.appended_end)
-        cut_begin(p, end, false);
+        truncation_begin(p, end, false);
     else if (start > e.appended_end && start < INT64_MAX)
-        cut_begin(p, start, true);
+        truncation_begin(p, start, true);
     else
         p->replica->follow.error = -ERANGE;
 }
 
-// If this log lacks that epoch, the next fetch names an earlier one, and may be told to cut again (KIP-279).
+// If this log lacks that epoch, the next fetch names an earlier one, and the leader may ask for another truncation (KIP-279).
 void follower_diverged(struct part *p, int32_t epoch, int64_t end)
 {
     struct log_ends e;
@@ -185,7 +200,7 @@ void follower_diverged(struct part *p, int32_t epoch, int64_t end)
 }
 
 // ---- on a full disk ---------------------------------------------------------------------------------------------------------
-// Whether its records up to the leader's start are the leader's, and so committed.
+// Returns whether this log's records up to the leader's log start are the same as the leader's, and so committed.
 static bool agrees_up_to(const struct part *p, const struct log_ends *e, const struct leader_start *start)
 {
     if (start->offset >= e->appended_end)
@@ -193,22 +208,25 @@ static bool agrees_up_to(const struct part *p, const struct log_ends *e, const s
     return start->epoch >= 0 && start->epoch == epoch_cache_for_offset(log_epochs(p->log), start->offset);
 }
 
-// Whether the log may go whole. It has no record that it knows to be committed and that the leader still has.
+// Returns whether the whole log may be dropped. For that it must have no record that it knows to be committed and that the leader still
+// has.
 static bool is_dispensable(const struct part *p, const struct log_ends *e, const struct leader_start *start)
 {
     if (!start->offset || start->offset < e->high_watermark || !log_size_bytes(p->log))
         return false;
-    // One that can be elected and ends below the start has an old image, or an old disk: a fetch settles that.
+    // An electable replica that ends below the leader's start has stale metadata, or a disk that was rolled back. A fetch settles which.
     if (start->offset >= e->appended_end)
         return start->offset > e->high_watermark && !start->electable;
     int32_t last = epoch_cache_latest(log_epochs(p->log));
-    if (last >= 0 && last < start->epoch) // its epochs had ended there: the rest has diverged
+    // This log's epochs had all ended before the leader's start, so its records beyond that have diverged.
+    if (last >= 0 && last < start->epoch)
         return true;
-    // The rest pins its segment until the high watermark moves, and that waits for a follower with free space.
+    // The remaining records keep their segment until the high watermark moves, and that in turn waits for a follower with free space.
     return start->spare && !SL_CANARY(FULL_FOLLOWERS_DEADLOCK);
 }
 
-// Without fetches its high watermark stands still, and its log start cannot pass that.
+// Without fetches the follower's high watermark stands still, and its log start cannot pass that. So this drops the log, or first raises
+// the high watermark, where either is safe.
 void follower_learn_start(struct part *p, const struct leader_start *start)
 {
     struct log_ends e;
@@ -234,13 +252,14 @@ static int check_batch(struct part *p, const uint8_t *batch, const struct batch_
     if (batch_info_is_control(b) && batch_info_has_producer(b) &&
         producer_marker_parse(batch, b->size, &m) < 0)
         return -EBADMSG;
-    // A leader that lost the lead while it answered may send what it has fetched since (KAFKA-18723).
+    // A leader that lost its leadership while it responded may send records that it has fetched since (KAFKA-18723).
     if (b->leader_epoch > p->replica->epoch && !SL_CANARY(TAKE_NEWER_EPOCH))
         return -ESTALE;
     return b->size > p->s->max_batch ? -EMSGSIZE : 0;
 }
 
-// The CRC does not cover the base offset. One that has become too high looks like a gap, but the batch behind overlaps it.
+// Returns whether the next batch overlaps `b`. The CRC does not cover the base offset, and one that corruption has raised would otherwise
+// look like a gap.
 static bool is_displaced(const struct following *x, const struct batch_info *b)
 {
     struct batch_info behind;
@@ -248,32 +267,34 @@ static bool is_displaced(const struct following *x, const struct batch_info *b)
            behind.base_offset <= batch_info_last_offset(b);
 }
 
-// -EINPROGRESS: it waits for room, a slice, a roll or a cut.
+// Returns 0 or -errno. -EINPROGRESS: the batch waits for memory or space, its turn to catch up (catch_up.h), a roll or a truncation.
 static int append_batch(struct part *p, const uint8_t *batch, const struct batch_info *b)
 {
     struct log_ends e;
-    SL_ASSERT(p->replica->role == REPLICA_FOLLOWS); // the end of that role forgets the fetched records
+    SL_ASSERT(p->replica->role == REPLICA_FOLLOWS); // the end of that role drops the fetched records
     int rc = p->s->env.failed ? p->s->env.failed : check_batch(p, batch, b);
     if (rc)
         return rc;
     log_get_ends(p->log, &e);
-    if (b->base_offset < e.appended_end) { // the leader's log may start inside of a batch
+    // The leader's log may start inside a batch. An empty follower then restarts at that batch; any other overlap is an error.
+    if (b->base_offset < e.appended_end) {
         if (e.log_start < e.appended_end || !batch_info_holds(b, e.appended_end) || SL_CANARY(BEGIN_AT_START))
             return -EBADMSG;
-        cut_begin(p, b->base_offset, true);
+        truncation_begin(p, b->base_offset, true);
         return -EINPROGRESS;
     }
     if (b->base_offset > e.appended_end && batch == p->replica->follow.records &&
         is_displaced(&p->replica->follow, b))
         return -EBADMSG;
     if (!log_can_index(p->log, batch_info_last_offset(b))) {
-        // A segment's base becomes the log's end. If this replica led before it had the batch, nobody could fetch up to there.
+        // The batch is too far from the segment's base offset for the index. The new segment's base becomes the log's end, so the present
+        // end is preferred: if this replica led before it had the batch, nobody could fetch up to a higher one.
         bool is_near = batch_info_last_offset(b) - e.appended_end <= INT32_MAX;
         int64_t base = is_near ? e.appended_end : b->base_offset;
         if (e.log_start == e.appended_end) // an empty first segment would not survive a crash
-            cut_begin(p, base, true);
+            truncation_begin(p, base, true);
         else
-            cut_spawn(p, roll_fiber, base);
+            truncation_spawn(p, roll_fiber, base);
         return -EINPROGRESS;
     }
     if (!producer_limit_follows(p, b) || (batch_info_is_transactional(b) && !batch_info_is_control(b) &&
@@ -297,7 +318,7 @@ static int append_batch(struct part *p, const uint8_t *batch, const struct batch
     return 0;
 }
 
-// Message formats 0 and 1 are stored as the batch that says the same: the journal knows no other.
+// A message of format 0 or 1 is stored as an equivalent record batch, since the journal supports no other format.
 static int append_legacy(struct part *p, const uint8_t *message)
 {
     struct legacy_unpack how = {.ctx = &p->s->ctx, .limit = p->s->max_batch};
@@ -338,7 +359,8 @@ void follower_resume(struct part *p)
         background_start(p->s);
     int rc = append_all(p);
     if (rc != -EINPROGRESS)
-        follower_fail(p, rc == -EAGAIN ? 0 : rc); // a batch that was cut short comes again
+        // -EAGAIN is no error: the response ended within a batch, which the next fetch brings again.
+        follower_fail(p, rc == -EAGAIN ? 0 : rc);
 }
 
 void follower_append(struct part *p, const uint8_t *records, uint32_t bytes, int64_t high_watermark,

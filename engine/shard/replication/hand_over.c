@@ -1,15 +1,29 @@
-// See hand_over.h.
+// Drains a partition before a planned change of its leader, so that no acknowledged record is lost or stored twice. hand_over.h has the
+// states, and engine/repl/hand_overs.c calls the steps.
+//
+// 1. hand_over_begin notes the log's end. From then on clients' appends are *held*: queued, but neither stored nor refused.
+// 2. hand_over_step waits until the high watermark has reached that end or, where the leader's disk is not waited for, the followers
+//    have.
+// 3. The partition is then ready, and the request to the controller is due.
+// 4. When the metadata names the successor, hand_over_complete acknowledges what the new ISR has. The role ends, and the held appends
+//    fail with NOT_LEADER_OR_FOLLOWER (replica.c).
+//
+// If step 2 takes 3 s, a shutdown or a failure goes ahead anyway. Other causes are postponed by 10 s, and the held appends are stored. If
+// the controller does not act within 3 s, appends are no longer held either, except in a shutdown, but acks=1 keeps waiting for the
+// followers. A *move* is a reassignment that removes this leader.
 #include "engine/shard/replication/hand_over.h"
 
 #include "engine/base/time_units.h"
 #include "engine/shard/health/health.h"
 #include "engine/shard/shard_private.h"
 
+// The pauses after a postponed or refused hand-over, between two requests, and between two checks of a waiting partition.
 static const uint64_t AFTER_CANCEL_NS = 10000 * MS, RESEND_NS = 100 * MS, POLL_NS = 50 * MS;
-// A healthy hand-over has ended by then. A move then stops waiting for the replicas that it removes, and a stop for other partitions.
+// A healthy hand-over has ended by then. After that a move stops waiting for the replicas that it removes, and a shutdown stops waiting
+// for other partitions.
 static const uint64_t USUAL_NS = 250 * MS;
-static const uint64_t OWN_DISK_NS =
-    2000 * MS; // for which a demotion or a move waits for the leader's disk alone
+// How long a demotion or a move waits for the leader's own disk alone.
+static const uint64_t OWN_DISK_NS = 2000 * MS;
 
 const struct hand_over *hand_over_of(const struct part *p)
 {
@@ -26,13 +40,13 @@ bool hand_over_is_pending(const struct part *p)
     return p->replica && p->replica->hand_over.phase != HAND_OVER_IDLE;
 }
 
-// Below min.insync.replicas the high watermark stands still.
+// Below min.insync.replicas the high watermark stands still, so acks=1 cannot wait for it.
 bool hand_over_awaits_followers(const struct part *p)
 {
     return hand_over_is_pending(p) && !p->replica->lead.too_few && !SL_CANARY(HAND_OVER_ACKS_ALONE);
 }
 
-// A producer with acks=0 would not send a held batch again. Coordinators append until they are unloaded.
+// A producer with acks=0 would not resend a held batch after it fails. Coordinators have to append until they are unloaded.
 static bool is_holdable(const struct shard_append_part *ap)
 {
     return ap->req->acks && !ap->req->internal;
@@ -46,7 +60,7 @@ static bool stops(const struct part *p)
 bool hand_over_holds_back(struct part *p, struct shard_append_part *ap)
 {
     if (p->replica && sl_unlikely(stops(p)) && replica_leads(p) && hand_over_of(p)->cause != HAND_OVER_STOP)
-        hand_over_review(p); // the owner notices it only at the end of the turn
+        hand_over_review(p); // replica_owner notices a shutdown only at the end of the turn
     if (!p->replica || !p->replica->hand_over.holds || !is_holdable(ap) || part_owner(p)->suspended)
         return false;
     list_push_back(&p->replica->held_back, &ap->node);
@@ -61,7 +75,7 @@ static void end_hold(struct part *p)
     background_start(p->s);
 }
 
-// Those that wait for room have not been stored either. Only the first may be under way.
+// Also holds the appends that already wait for memory or space, since they are not stored yet. Only the first may be under way.
 static void hold_queued(struct part *p)
 {
     list_foreach_safe(n, &p->held)
@@ -74,7 +88,7 @@ static void hold_queued(struct part *p)
 }
 
 // ---- the followers ----------------------------------------------------------------------------------------------------------
-// Whether it can be elected after the hand-over.
+// Returns whether the follower can be elected after the hand-over.
 static bool stays(const struct part *p, const struct progress *f)
 {
     if (f->is.leaves && p->replica->lead.hand_over_moves && hand_over_of(p)->cause <= HAND_OVER_ELECTION)
@@ -82,7 +96,7 @@ static bool stays(const struct part *p, const struct progress *f)
     return f->is.in_sync || (list_linked(&p->replica->proposing) && f->proposed);
 }
 
-// Of those that stay, the one that lacks most below `end`; -1: none lacks anything.
+// Of the followers that stay, returns the one that is furthest below `end`, or -1 if all have reached it.
 static int32_t follower_below(const struct part *p, int64_t end)
 {
     const struct leading *x = &p->replica->lead;
@@ -95,7 +109,8 @@ static int32_t follower_below(const struct part *p, int64_t end)
     return id;
 }
 
-// A follower that has been behind for longer than a hold lasts must first show, without a hold, that it can catch up within one.
+// Returns whether an election has to wait for a *trial*: a follower that has been behind for longer than a hold lasts must first show,
+// while no append is held, that it can catch up within that time.
 static bool awaits_trial(const struct part *p)
 {
     const struct hand_over *h = hand_over_of(p);
@@ -111,7 +126,7 @@ static bool awaits_trial(const struct part *p)
 }
 
 // ---- beginning and ending ---------------------------------------------------------------------------------------------------
-// A leader that leaves because of its disk does not wait for that.
+// A leader that leaves because of its disk does not wait for that disk.
 static bool awaits_own_disk(enum hand_over_cause cause)
 {
     return cause == HAND_OVER_ELECTION || cause == HAND_OVER_STOP;
@@ -140,6 +155,7 @@ void hand_over_begin(struct part *p, enum hand_over_cause cause)
         hold_queued(p);
 }
 
+// Ends the hand-over with this broker still the leader. The same or a lower cause may begin again only after `pause_ns`.
 static void serve_on(struct part *p, uint64_t pause_ns)
 {
     struct hand_over *h = &p->replica->hand_over;
@@ -148,6 +164,7 @@ static void serve_on(struct part *p, uint64_t pause_ns)
     end_hold(p);
 }
 
+// Returns the cause that arises on this broker itself, a shutdown or a failure, provided that another replica could take over.
 static enum hand_over_cause own_cause(const struct part *p)
 {
     if (stops(p) && (p->replica->lead.peers_in_sync || list_linked(&p->replica->proposing)))
@@ -157,7 +174,8 @@ static enum hand_over_cause own_cause(const struct part *p)
     return p->replica->resigned_at || !replica_disk_is_healthy(p) ? HAND_OVER_FAILURE : HAND_OVER_NO_CAUSE;
 }
 
-// The failure is over, and the node's resignation may still be on its way. An election's request ends the partition epoch.
+// The failure is over, but the node's resignation may still be in flight. So the hand-over goes on as an election, whose request ends the
+// partition epoch and thereby voids the resignation.
 static void void_resignation(struct part *p)
 {
     p->replica->hand_over.cause = HAND_OVER_ELECTION;
@@ -190,7 +208,8 @@ void hand_over_cancel(struct shard *front, const struct sl_uuid *topic_id, int32
     if (!p || !hand_over_is_pending(p) || hand_over_goes_ahead(hand_over_of(p)->cause) ||
         hand_over_of(p)->partition_epoch != partition_epoch)
         return;
-    bool elects = hand_over_of(p)->cause == HAND_OVER_ELECTION; // then it waits for the next epoch instead
+    // A refused election needs no pause, since it is not tried again in this partition epoch.
+    bool elects = hand_over_of(p)->cause == HAND_OVER_ELECTION;
     p->replica->lead.hand_over_asked &= !elects;
     serve_on(p, elects ? 0 : AFTER_CANCEL_NS);
 }
@@ -211,13 +230,13 @@ static bool has_lasted(const struct part *p, uint64_t ns)
     return reactor_now(p->s->r) >= hand_over_of(p)->since + ns;
 }
 
-// Producers of a topic with write caching do not expect to wait for a disk.
+// Returns whether to stop waiting for the leader's own write. Producers of a topic with write caching do not expect to wait for a disk.
 static bool skips_own_cache(const struct part *p)
 {
     return log_get_config(p->log)->write_caching && has_lasted(p, USUAL_NS);
 }
 
-// Below the high watermark all appends have their response. Those above it depend on hand_over_complete.
+// Appends below the high watermark have had their response. Any above it depend on hand_over_complete.
 static bool is_drained(const struct part *p)
 {
     const struct hand_over *h = hand_over_of(p);
@@ -238,8 +257,9 @@ static bool own_disk_lags(const struct part *p)
     return hand_over_of(p)->settles || log_safe_end(p->log) < hand_over_of(p)->end;
 }
 
-// Only this disk holds an election up, and the partition can do without it. It leaves the ISR, since it lacks what it acknowledges.
-// Of a synced topic's elections, only a demotion is worth an in-sync replica.
+// Returns whether an election should become a resignation: only the leader's disk holds it up, and the partition can do without this
+// replica. The replica then leaves the ISR, since it lacks records that it acknowledges. Without write caching, only a demotion is worth
+// the loss of an in-sync replica.
 static bool resigns_instead(const struct part *p)
 {
     const struct hand_over *h = hand_over_of(p);
@@ -263,11 +283,13 @@ static void note_obstacle(struct part *p, int32_t follower)
     h->obstacle = follower;
 }
 
+// Draining has timed out: goes ahead or postpones, depending on the cause.
 static void end_drain(struct part *p)
 {
     struct hand_over *h = &p->replica->hand_over;
     int32_t follower = follower_below(p, h->end);
-    if (follower < 0 && !own_disk_lags(p)) // the high watermark waits for one that is about to join
+    // Neither lags, so the high watermark waits for a follower that is about to join the ISR.
+    if (follower < 0 && !own_disk_lags(p))
         follower = leader_slowest_follower(p);
     if (hand_over_goes_ahead(h->cause))
         h->phase = HAND_OVER_READY;
@@ -296,6 +318,7 @@ static void drain(struct part *p)
     }
 }
 
+// Begins a trial at the present log end, and reports the follower that failed the last one.
 static void renew_trial(struct part *p)
 {
     struct hand_over *h = &p->replica->hand_over;
@@ -322,7 +345,8 @@ uint64_t hand_over_step(struct part *p)
     uint64_t until = h->since + HAND_OVER_WAIT_NS;
     if (h->cause == HAND_OVER_STOP)
         return now < until ? now + POLL_NS : UINT64_MAX;
-    if (h->holds && now >= until) // no controller acts
+    // No controller has acted in time.
+    if (h->holds && now >= until)
         end_hold(p);
     return SL_MIN(h->holds ? until : UINT64_MAX, now < h->not_before ? h->not_before : UINT64_MAX);
 }
@@ -336,7 +360,8 @@ bool hand_over_take_postponement(struct part *p, int32_t *follower)
     return unreported;
 }
 
-// A stopping broker is fenced when its last partition has drained. One whose producers wait for that resigns earlier.
+// A broker that shuts down is fenced only when its last partition has drained. Returns whether this partition resigns earlier, because
+// its producers are waiting for the others.
 static bool leaves_before_stop(const struct part *p)
 {
     const struct health *health = p->s->disk.health;
@@ -361,7 +386,8 @@ void hand_over_request_sent(struct part *p)
 }
 
 // Every replica that can be elected from now on has these records, so failing them would only make their producers repeat them.
-// A leader that has skipped its cache and stays in the ISR may lack them after a kill. That is too little for acks=all (S20).
+// A leader with write caching that stays in the ISR may not have written them to its cache yet, and would lack them after a kill. That is
+// too little for acks=all, since a kill must lose no acknowledged record (S20).
 void hand_over_complete(struct part *p, int32_t leader_epoch, int32_t partition_epoch, const int32_t *isr,
                         uint32_t isr_n)
 {

@@ -1,13 +1,24 @@
-// A leader tracks its followers' progress, and derives the high watermark and the in-sync replicas from it.
+// The leader's side of replication: it tracks its followers' progress from their fetches, and derives the high watermark and ISR changes
+// from that. docs/internals/replication.md has the rules.
 //
-// The set in sync changes with the metadata alone, never with the controller's answer: it then belongs to the same image as
-// min.insync.replicas. While a proposal stands, the high watermark waits for the members of both sets.
+// Each fetch reports a follower's log end (leader_on_fetch). The lowest end of the awaited followers goes to acks_replicated, which moves
+// the high watermark and completes appends. When a follower has caught up, has lagged for replica.lag.time.max.ms or is far slower than
+// the others, the leader makes a *proposal*: a new ISR that engine/repl sends to the controller. There is at most one at a time.
+//
+// The ISR changes only with the metadata, never with the controller's response, so that it belongs to the same image as
+// min.insync.replicas. While a proposal stands, the high watermark waits for the members of both sets. A withdrawn proposal may be made
+// again after 100 ms. Below min.insync.replicas the high watermark stands still.
+//
+// An idle partition is *parked*: the follower's fetch session skips it until this file reports a change.
 #include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
 
+// The pause after a withdrawn proposal.
 static const uint64_t QUIET_NS = 100ull * 1000 * 1000;
+// A follower that has not fetched for this long has stopped fetching.
 static const uint64_t SILENT_NS = 2ull * 1000 * 1000 * 1000;
+// How long leader_awaits_resends stays true.
 static const uint64_t RESENDS_NS = 10ull * 1000 * 1000 * 1000;
 
 static struct progress *find(const struct leading *x, int32_t id)
@@ -24,13 +35,14 @@ static bool proposing(const struct part *p)
 }
 
 // ---- the high watermark -----------------------------------------------------------------------------------------------------
-// One whose disk is full or stalled has stopped.
+// Returns whether the follower still fetches. One whose disk is full or stalled has stopped.
 static bool fetches(const struct part *p, const struct progress *f)
 {
     return f->fetched_at + SILENT_NS > reactor_now(p->s->r);
 }
 
-// One that keeps up is waited for before it is in sync: else it might never reach the high watermark.
+// Returns whether the high watermark waits for this follower. A follower that keeps up is waited for even before it is in the ISR, or it
+// might never reach the high watermark.
 static bool awaited(const struct part *p, const struct progress *f)
 {
     bool proposed = proposing(p) && f->proposed;
@@ -42,11 +54,13 @@ static bool awaited(const struct part *p, const struct progress *f)
                         fetches(p, f) && !slow_is_excluded(p, f));
 }
 
+// Passes the lowest end of the awaited followers on: INT64_MAX if there are none, and -1 if the ISR is too small.
 static void advance(struct part *p)
 {
     struct leading *x = &p->replica->lead;
     int32_t slowest = x->slowest;
-    SL_ASSERT(replica_leads(p) && !part_truncates(p)); // the ends of the followers refer to this log as it is
+    // The followers' ends refer to this log as it is, so it must not be truncated.
+    SL_ASSERT(replica_leads(p) && !part_truncates(p));
     int64_t end = x->too_few && !SL_CANARY(MOVE_BELOW_MIN_ISR) ? -1 : INT64_MAX;
     for (uint32_t i = 0; i < x->peers_n; i++) {
         if (awaited(p, &x->peers[i]) && x->peers[i].end < end) {
@@ -54,12 +68,13 @@ static void advance(struct part *p)
             slowest = x->peers[i].is.id;
         }
     }
-    // It may fall: the followers can be ahead of this disk, and so of the high watermark, at which another one joins.
+    // `end` may fall: the followers can be ahead of this disk, and so of the high watermark, at which another follower joins.
     if (SL_CANARY(JOIN_NOT_RECOMPUTED) && end >= 0 && p->replicated != INT64_MAX)
         end = SL_MAX(end, p->replicated);
     if (end != p->replicated)
         acks_replicated(p, end);
-    x->slowest = slowest; // only now: the appends that were just released had waited for the previous one
+    // Set only now, because the appends that were just completed had waited for the previous follower.
+    x->slowest = slowest;
     slow_refresh(p);
 }
 
@@ -114,7 +129,8 @@ static void propose(struct part *p)
     part_owner(p)->proposes(part_owner(p));
 }
 
-// A new leader's high watermark may still lie below what the last one acknowledged; the start of its epoch does not.
+// Proposes to add a follower that has reached both the high watermark and the start of this leader epoch. A new leader's high watermark
+// may still be below what the last leader acknowledged, but the start of its epoch is not.
 static void maybe_expand(struct part *p, struct progress *f)
 {
     struct leading *x = &p->replica->lead;
@@ -126,8 +142,8 @@ static void maybe_expand(struct part *p, struct progress *f)
     if ((f->end < e.high_watermark && !SL_CANARY(GROW_BEFORE_H)) ||
         (f->end < x->epoch_start && !SL_CANARY(EXPAND_BELOW_EPOCH_START)))
         return;
-    if (f->end == e.log_start &&
-        f->log_start < f->end) // its records may be other ones: it has to drop them first
+    // A follower that ends exactly at this log's start may have diverged records below that. It has to drop them first.
+    if (f->end == e.log_start && f->log_start < f->end)
         return;
     for (uint32_t i = 0; i < x->peers_n; i++)
         x->peers[i].proposed = x->peers[i].is.in_sync;
@@ -186,7 +202,7 @@ void leader_each_proposal(struct shard *front,
     list_foreach(n, &front->row->proposals)
     {
         struct replica *x = list_entry(n, struct replica, proposing);
-        // The controller carries a proposal out at most once because it names the epochs that it was made in.
+        // The controller carries out a proposal at most once, because the proposal names the epochs in which it was made.
         SL_ASSERT(x->lead.proposal.leader_epoch == x->epoch &&
                   x->lead.proposal.partition_epoch == x->lead.partition_epoch);
         fn(arg, x->part, &x->lead.proposal);
@@ -229,8 +245,9 @@ void leader_unpark(struct part *p)
         unpark(p, &p->replica->lead.peers[i]);
 }
 
-// Fetches also drive the ISR's growth and the high watermark, so neither may be outstanding. A late fetch of an abandoned session
-// can overwrite the follower's progress: the session that had parked the partition then has to state it again.
+// Fetches also drive the ISR's growth and the high watermark, so a partition is parked only if neither has anything left to do. A late
+// fetch of an abandoned session can overwrite the follower's progress. The session that had parked the partition is then woken, to report
+// it again.
 bool leader_park(struct part *p, const struct shard_fetch *fetch, const struct shard_fetch_part *fp)
 {
     struct progress *f = find(&p->replica->lead, fetch->who.broker);
@@ -259,6 +276,7 @@ void leader_end(struct part *p)
     p->replica->lead = (struct leading){0};
 }
 
+// Forgets what the follower has reported.
 static void forget(struct progress *f)
 {
     f->end = f->log_start = -1;
@@ -267,7 +285,7 @@ static void forget(struct progress *f)
         f->current_until = 0;
 }
 
-// The list of replicas changes only with the partition epoch.
+// Rebuilds the list of followers, and keeps the progress of those that remain. The replicas change only with the partition epoch.
 static void peers_renew(struct part *p, const struct replica_lead *lead)
 {
     struct leading *x = &p->replica->lead;
@@ -288,17 +306,19 @@ static void peers_renew(struct part *p, const struct replica_lead *lead)
             reactor_count(p->s->r, was->is.in_sync ? METRIC_ISR_SHRINKS : METRIC_ISR_EXPANDS, 1);
         reactor_count(p->s->r, METRIC_SLOW_REMOVALS, was->is.in_sync && peers[i].slow.removed);
     }
-    for (uint32_t i = 0; i < x->peers_n; i++) // those that are no replicas any more
+    // Those that remain have had their account cleared above, so this detaches only former replicas.
+    for (uint32_t i = 0; i < x->peers_n; i++)
         slow_detach(p, &x->peers[i]);
     free(x->peers);
     x->peers = peers;
     x->peers_n = lead->peers_n;
     x->partition_epoch = lead->partition_epoch;
     x->hand_over_asked = lead->hand_over_asked;
-    list_remove(&p->replica->proposing); // carried out, or out of date
+    list_remove(&p->replica->proposing); // the proposal was carried out, or is out of date
 }
 
-// A broker that was fenced, or has registered again, may come back with less.
+// Takes a follower's new metadata. Its progress is forgotten if it has left the ISR, or if its broker was fenced or has registered again,
+// since it may come back with fewer records.
 static void peer_update(struct part *p, struct progress *f, const struct replica_peer *is)
 {
     struct replica_peer was = f->is;
@@ -327,7 +347,7 @@ void leader_update(struct part *p, const struct replica_lead *lead, bool begins)
     x->min_in_sync = lead->min_in_sync;
     x->hand_over_moves = lead->hand_over_moves;
     x->hand_over_demotes = lead->hand_over_demotes;
-    // With min.insync.replicas=1 another failure would leave one disk that acknowledges, where two did.
+    // Slow replicas are not removed with min.insync.replicas=1: another failure would leave one disk that acknowledges, where two did.
     x->removes_slow =
         lead->removes_slow && lead->min_in_sync >= 2 && x->peers_n >= 2 && !SL_CANARY(SLOW_REPLICA_STAYS);
     x->peers_in_sync = 0;
@@ -361,14 +381,17 @@ bool leader_awaits_resends(const struct part *p)
 int16_t leader_check_follower(const struct part *p, const struct shard_reader *who, int32_t epoch)
 {
     const struct progress *f = p->replica ? find(&p->replica->lead, who->broker) : NULL;
-    if (!f) // as Kafka: with a matching epoch, it may be a new replica that this leader does not know yet
+    // As in Kafka: with a matching epoch, the sender may be a new replica that this leader does not know yet.
+    if (!f)
         return epoch >= 0 ? KERR_UNKNOWN_LEADER_EPOCH : KERR_NOT_LEADER_OR_FOLLOWER;
-    if (who->broker_epoch < 0 || who->broker_epoch == f->is.broker_epoch) // before Fetch 15 it is not told
+    // A fetch before version 15 has no broker epoch.
+    if (who->broker_epoch < 0 || who->broker_epoch == f->is.broker_epoch)
         return KERR_NONE;
     return who->broker_epoch < f->is.broker_epoch ? KERR_NOT_LEADER_OR_FOLLOWER : KERR_UNKNOWN_LEADER_EPOCH;
 }
 
-// Whether a follower that has everything below `end` would go on with its other fetcher. Kafka's have none.
+// Returns whether a follower that has everything below `end` would go on with its catch-up fetcher (catch_up.h). Kafka's followers have
+// none.
 static bool stays_behind(const struct part *p, const struct progress *f, int64_t end)
 {
     struct log_ends e;
@@ -384,7 +407,7 @@ void leader_on_fetch(struct part *p, const struct shard_reader *who, const struc
     uint64_t now = reactor_now(p->s->r), lag = part_owner(p)->lag_ns;
     int64_t end = leader_own_end(p);
     SL_ASSERT(f && p->replica->role == REPLICA_LEADS);
-    // Under load the end is always ahead. A follower that has what there was at its last fetch was caught up then.
+    // Under load the log's end is always ahead. A follower that has reached the end as of its previous fetch was caught up at that time.
     if (fp->fetch_offset >= end)
         f->current_until = now + lag;
     else if (fp->fetch_offset >= f->fetched_end && !SL_CANARY(LAG_BY_APPENDED))

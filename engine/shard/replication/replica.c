@@ -1,10 +1,19 @@
-// This file changes a replica's role, and ends what belonged to the old one. See replica.h.
+// Changes a replica's role between leader, follower and *resting* (no role, serves nobody), as engine/repl, the *owner*, reads it from
+// the metadata. replica.h has the interface; leader.c and follower.c do the work of each role.
+//
+// Every change of role goes through end_role. That fails the waiting appends with NOT_LEADER_OR_FOLLOWER, drops the state of the old
+// role, and wakes waiting fetches. Only a leader that continues in a new epoch keeps its appends. A replica cannot begin to lead during a
+// truncation, or without memory for the new epoch, and then rests.
+//
+// The file also creates and frees a replica's state, passes resignations to the owner, and checks the role for each append. A *row* is
+// the shards of one reactor, and the *front* is the first of them.
 #include "engine/shard/produce/sequence_gaps.h"
 #include "engine/log/recover/judge.h"
 #include "engine/shard/shard_private.h"
 
 #include <stdlib.h>
 
+// The least time between two resignations in the same role.
 static const uint64_t RESIGN_AGAIN_NS = 30ull * 1000 * 1000 * 1000;
 
 struct shard *shard_on(struct reactor *r)
@@ -93,8 +102,9 @@ void replica_free(struct part *p)
 }
 
 // ---- roles ------------------------------------------------------------------------------------------------------------------
-// What was appended and not answered may be cut off, and other records may get its offsets.
-static void answer_all(struct part *p)
+// Fails all appends that have no response yet. Those that are already in the log may be truncated, and other records may get their
+// offsets.
+static void fail_appends(struct part *p)
 {
     struct list_node *n;
     list_splice_back(&p->held, &p->replica->held_back);
@@ -126,7 +136,7 @@ static void log_role(const struct part *p, enum replica_role was, enum replica_r
         (long long)e.high_watermark);
 }
 
-// With its first role the log has its topic's settings, and what recovery has found goes to the repair.
+// Passes the damage that recovery has found to the repair. That waits for the first role, when the log has its topic's settings.
 static void report_findings(struct part *p)
 {
     struct log_damage at;
@@ -146,13 +156,14 @@ static void end_role(struct part *p)
     x->role = REPLICA_RESTS;
     x->joining = 0;
     p->replicated = -1;
-    if (!SL_CANARY(DEFER_STALLS_CUT)) // another replica has likely failed, and a truncation may follow
+    // Write cached records now: another replica has probably failed, and a truncation may follow.
+    if (!SL_CANARY(DEFER_STALLS_CUT))
         log_flush(p->log);
     tier_lead(p->log, false);
     leader_end(p);
     follower_fail(p, 0);
     catch_up_set(p, false);
-    answer_all(p);
+    fail_appends(p);
     refusals_free(&p->refusals);
     sequence_gaps_free(p);
     watch_fire_part(p);
@@ -169,7 +180,7 @@ void replica_suspend(struct part *p)
 {
     SL_ASSERT(part_owner(p)->suspended);
     if (p->replica->role == REPLICA_LEADS)
-        answer_all(p);
+        fail_appends(p);
     leader_expect_resends(p);
     watch_fire_part(p);
 }
@@ -193,7 +204,7 @@ void replica_follow(struct part *p, int32_t leader_epoch)
         follower_out_of_range(p, 0, e.high_watermark);
 }
 
-// From one epoch of its own to the next, appends wait on: nothing was cut in between.
+// If a leader goes from one of its epochs straight to the next, its appends keep waiting, since nothing was truncated in between.
 void replica_lead(struct part *p, const struct replica_lead *lead)
 {
     struct replica *x = p->replica;
@@ -214,7 +225,8 @@ void replica_lead(struct part *p, const struct replica_lead *lead)
     x->epoch = lead->leader_epoch;
     tier_lead(p->log, true);
     leader_update(p, lead, begins);
-    if (!x->lead.peers_in_sync) // the node has dropped the resignation
+    // Without another in-sync replica, the node has dropped any resignation.
+    if (!x->lead.peers_in_sync)
         x->resigned_at = 0;
     hand_over_review(p);
     report_findings(p);
@@ -222,7 +234,7 @@ void replica_lead(struct part *p, const struct replica_lead *lead)
         watch_fire_part(p);
 }
 
-// ---- stepping aside ---------------------------------------------------------------------------------------------------------
+// ---- resigning --------------------------------------------------------------------------------------------------------------
 void replica_resign(struct part *p, const char *why)
 {
     struct replica *x = p->replica;
