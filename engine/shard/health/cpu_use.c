@@ -1,4 +1,7 @@
-// See cpu_use.h.
+// Turns each reactor's CPU time into a smoothed percentage of one core, and gives the advice of `sluice doctor` on the number of threads.
+//
+// The advice is to halve the shards if a disk is at its IOPS limit, since each shard writes its own journal. If no disk is at a limit and
+// a storage thread is over 70 % busy, it is to add shards, or reactors if each has a shard already. Otherwise there is none.
 #include "engine/shard/health/cpu_use.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-// How busy the reactors' threads are, and what follows for `sluice.shards`.
+// Measures how busy the reactors' threads are, and derives advice on `sluice.shards` and `sluice.reactors` from that for `sluice doctor`.
 #ifndef SLUICE_ENGINE_SHARD_HEALTH_CPU_USE_H
 #define SLUICE_ENGINE_SHARD_HEALTH_CPU_USE_H
 
@@ -7,8 +7,8 @@
 
 // One thread's history. Zeroed at first.
 struct cpu_use {
-    uint64_t at_ns, cpu_ns;
-    double percent;
+    uint64_t at_ns, cpu_ns; // the monotonic clock and the thread's CPU time at the last sample
+    double percent;         // the smoothed use of one core, from 0 to 100
 };
 
 // Sets the CPU metrics of reactor `id` in `m`, its own set. Its thread calls this once a second, with the monotonic clock and its CPU time.
@@ -16,7 +16,8 @@ void cpu_use_sample(struct cpu_use *u, const struct placement *p, uint32_t id, u
                     uint64_t cpu_ns, struct metrics *m);
 
 enum { CPU_ADVICE_MAX = 200 };
-// The advice of `sluice doctor`, from the metrics of `n` reactors. It is empty if the number of shards suits the load. Any thread.
+// Writes the advice of `sluice doctor`, from the metrics of `n` reactors. The text is empty if other thread settings would not help. Any
+// thread.
 void cpu_use_advise(const struct placement *p, const struct metrics *each, uint32_t n,
                     char out[CPU_ADVICE_MAX]);
 

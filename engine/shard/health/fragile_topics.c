@@ -1,4 +1,8 @@
-// See fragile_topics.h. The table is in the order of the last writes.
+// Keeps the broker's table of *fragile* topics: those written within ten minutes by a producer that loses records when a leader changes
+// (fragile_topics.h).
+//
+// It is one hash table under health.slow_lock, in the order of the last writes, so expired entries are always at its head and are freed
+// on each access. To keep the lock off the produce path, a topic's entry is renewed only about once in GRAIN_NS.
 #include "engine/shard/health/fragile_topics.h"
 
 #include "engine/base/must.h"
@@ -13,8 +17,9 @@ static const uint64_t FRAGILE_NS = 600 * SECOND, GRAIN_NS = 10 * SECOND;
 struct fragile_topic {
     UT_hash_handle hh;
     struct sl_uuid id;
+    // In ns: the end of being fragile, and of being reported as kept on a slow disk.
     uint64_t until, kept_until;
-    struct slow_kept report;
+    struct slow_kept report; // the topic's name and its last such producer
 };
 
 void fragile_topics_expire(struct health *h, uint64_t now)
@@ -27,7 +32,8 @@ void fragile_topics_expire(struct health *h, uint64_t now)
 void fragile_topics_note(struct health *h, uint64_t now, const struct sl_uuid *id, const char *topic,
                          const char *client, bool no_acks)
 {
-    uint64_t hash = sl_uuid_hash(id), mark = hash + now / GRAIN_NS; // so that few requests take the lock
+    // `mark` stands for this topic in this period of GRAIN_NS. If it is stored already, the lock is not needed.
+    uint64_t hash = sl_uuid_hash(id), mark = hash + now / GRAIN_NS;
     if (!h || h->fragile_noted[hash % SL_ARRAY_LEN(h->fragile_noted)] == mark)
         return;
     struct fragile_topic *t = NULL;

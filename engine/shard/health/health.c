@@ -1,12 +1,18 @@
-// See health.h.
+// Initializes and reads the broker's shared health state (health.h), and notes when other brokers were last heard. The detectors are
+// elsewhere: they write the state's atomic fields, so nothing here takes a lock.
+//
+// health_describe picks the worst problem. A stalled disk, a suspended broker (fenced or isolated without its metadata showing it) or
+// stuck requests make the broker unready. A full disk, followers that cannot reach it, or a controller that is not a voter yet only
+// degrade it.
 #include "engine/shard/health/health.h"
 
 #include "engine/shard/health/resources.h"
 
 #include <stdio.h>
 
-enum { SESSION_MIN_MS = 1500 }; // a stall lasts several ticks of disk_watch.c
-// Every reactor notes fetches, and they share the cache line.
+// Shorter session timeouts count as this, so that a stall lasts several ticks of disk_watch.c.
+enum { SESSION_MIN_MS = 1500 };
+// The time of a fetch is stored at most this often, because every reactor notes fetches and they share the cache line.
 static const uint64_t FETCH_GRAIN_NS = 50ull * 1000 * 1000;
 
 void health_init(struct health *h, struct reactor_group *g, int64_t session_ms)

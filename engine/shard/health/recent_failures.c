@@ -1,4 +1,5 @@
-// See recent_failures.h.
+// Counts recent failures for the broker's health report (recent_failures.h). Each kind has a ring with one counter for each of the last
+// RECENT_MINUTES minutes, under one lock. There is no timer: adding or reading first clears the counters of the minutes that have passed.
 #include "engine/shard/health/recent_failures.h"
 
 #include <stdio.h>
@@ -6,7 +7,7 @@
 #include "engine/base/time_units.h"
 #include "engine/shard/health/health.h"
 
-// Another reactor's clock may be slightly behind, so the ring never turns back.
+// Moves the ring to the minute of `now`. Another reactor's clock may be slightly behind, so the ring never turns back.
 static void advance(struct recent_counts *c, uint64_t now)
 {
     uint64_t minute = SL_MAX(now / MINUTE, c->minute);

@@ -1,4 +1,9 @@
-// See refused_writes.h.
+// Tracks the partitions whose writes this broker refuses, for `sluice status` and `doctor`. It only observes. refused_writes.h says when
+// each kind of refusal counts as over.
+//
+// A refusal is noted in the partition itself, and starts the tick of disk_watch.c. While any is noted, that tick reviews the partitions
+// of the reactor's shards (its *row*) once a second. The review clears the refusals that are over, and publishes the number of the rest,
+// with one example, in `struct health`, where other threads read it under a lock.
 #include "engine/shard/health/refused_writes.h"
 
 #include "engine/base/time_units.h"
@@ -13,9 +18,10 @@
 static const uint64_t STORAGE_NS = MINUTE, LIMIT_NS = 10 * SECOND, TIER_GRACE_NS = 5 * SECOND;
 static const uint64_t UNOPENED_NS = 10 * SECOND; // twice the longest pause between attempts
 
-enum { BATCH_ROOM = 1 << 20, AMPLE = 256 << 20 }; // bytes
+// In bytes: the free space that a batch is assumed to need, and the most that is tracked.
+enum { BATCH_ROOM = 1 << 20, AMPLE = 256 << 20 };
 
-// By the last measurement, and at most AMPLE. It starts the next one.
+// Returns the disk's free bytes by the last measurement, and has the next one taken. The result is at most AMPLE, and AMPLE if unknown.
 static uint32_t free_bytes(const struct shard *s)
 {
     uint64_t total, usable;
@@ -35,13 +41,15 @@ void refused_writes_note(struct part *p, enum refused_kind kind, const char *why
     struct shard *s = p->s;
     uint64_t now = reactor_now(s->r);
     struct log_ends e;
-    if (kind < x->kind) // the worse cause stays
+    // A more severe refusal is not replaced.
+    if (kind < x->kind)
         return;
     if (kind != x->kind) {
         x->since = now;
         s->row->refusals_due = now;
     }
-    if (kind == REFUSED_STORAGE && disk_watch_found_no_space(s)) { // whatever else waits, it waits for that
+    // On a full disk, that is the real cause, whatever the append was waiting for.
+    if (kind == REFUSED_STORAGE && disk_watch_found_no_space(s)) {
         why = "the disk is full, or its quota is used up";
         err = 0;
     }
@@ -87,7 +95,8 @@ void refused_writes_note_unopened(struct shard *s, const struct shard_open *o, i
     disk_watch_start(s);
 }
 
-// Free bytes do not show a quota, a limit on the size of files or a disk that is behind. Only further refusals do.
+// Free bytes do not reveal a quota, a limit on the size of files, or a disk that is behind. So on a disk with space, only further
+// refusals keep the partition in the report.
 static bool storage_still_fails(struct part *p, uint64_t now)
 {
     struct part_refusal *x = &p->refusal;
@@ -115,7 +124,7 @@ static bool still_refuses(struct part *p, uint64_t now)
     }
 }
 
-// Returns whether any of its partitions is still tracked.
+// Clears the shard's refusals that are over, and adds the others to `found`. Returns whether any partition is still tracked.
 static bool review_shard(struct shard *s, uint64_t now, struct refused_writes *found)
 {
     bool any = false;

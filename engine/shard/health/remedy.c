@@ -1,12 +1,13 @@
-// See remedy.h.
+// The table that decides what a broker does about a slow or failed replica, disk or link. A rule applies if its symptom has lasted for
+// `after_ms` and all its facts hold. The first such rule gives the remedy, and without one nothing is done. remedy.h explains each value.
 #include "engine/shard/health/remedy.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/time_units.h"
 
-enum { LASTING_MS = 3000 }; // a change of leader has a price for clients, which a hiccup is not worth
+// A change of leader costs clients something, so a brief slowdown must not cause one.
+enum { LASTING_MS = 3000 };
 
-// The first row that fits counts.
 static const struct rule {
     enum symptom symptom;
     uint32_t after_ms;
@@ -19,7 +20,8 @@ static const struct rule {
     {SYMPTOM_SLOW_LEADER, LASTING_MS, FACT_FRAGILE_TOPIC, REMEDY_NONE},
     {SYMPTOM_SLOW_LEADER, LASTING_MS, FACT_OTHERS_SUFFICE, REMEDY_HAND_OVER},
     {SYMPTOM_SLOW_LEADER, 0, FACT_OTHERS_SUFFICE, REMEDY_ALERT_QUORUM},
-    {SYMPTOM_FAILED_REPLICA, 200, 0, REMEDY_HAND_OVER}, // its leaders have begun to drain by then
+    // The delay gives the broker's leaders time to begin draining (hand_over.h).
+    {SYMPTOM_FAILED_REPLICA, 200, 0, REMEDY_HAND_OVER},
     {SYMPTOM_SLOW_CONTROLLER, 300, FACT_NO_RECENT_HAND_OVER | FACT_SAME_BATCH, REMEDY_HAND_OVER},
     {SYMPTOM_SLOW_CONTROLLER, 100, FACT_NO_RECENT_HAND_OVER | FACT_SLOW_LOG_DIR, REMEDY_HAND_OVER},
     {SYMPTOM_CONTROLLER_LINK, 1500, FACT_NO_RECENT_HAND_OVER | FACT_OTHERS_SUFFICE, REMEDY_HAND_OVER},

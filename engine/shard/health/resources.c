@@ -1,11 +1,17 @@
-// See resources.h.
+// Detects bounded resources that are stuck, and samples those of the shards: append memory, the journal, the read cache and open segment
+// files (resources.h).
+//
+// A sample has the resource's use, its oldest waiter, and a number that changes whenever a waiter is served. resource_is_stuck counts the
+// samples that have waiters while that number stays the same. The shards of one reactor (its *row*) are added up, except those whose log
+// directory has failed.
 #include "engine/shard/health/resources.h"
 
 #include "engine/log/segment/cache.h"
 #include "engine/shard/health/health.h"
 #include "engine/shard/shard_private.h"
 
-enum { CALM_SAMPLES = 3 }; // waiters that time out and come again leave shorter gaps
+// This many samples in a row without waiters reset the count. Waiters that time out and come again leave shorter gaps.
+enum { CALM_SAMPLES = 3 };
 
 const char *resource_name(enum bounded_resource which)
 {
@@ -44,12 +50,12 @@ static void sample_appends(struct shard *s, struct resource_sample *memory, stru
     if (!list_empty(&s->holds[HOLD_JOURNAL]))
         resource_note_waiter(journal, s->journal_waits_since);
     memory->progress = journal->progress += journal_durable_sequence(s->journal) + s->pace.steps;
-    // A broker with a full disk stays ready, so that consumers and deletions reach it (S8).
+    // A full disk must not make the broker unready, so that consumers and deletions still reach it (S8).
     memory->excused = journal->excused |=
         background_short_since(s) || s->disk.health->dirs[s->cfg.dir_no].state == DIR_FULL;
 }
 
-// Waits for the cache end soon, with or without memory. Only the former is progress.
+// A wait for the cache ends soon, with or without memory. Only getting memory is progress, and a refusal counts as a waiter.
 static void sample_cache(struct cache *c, struct resource_sample *s)
 {
     struct list_node *first = list_first(&c->waiting);
@@ -62,7 +68,7 @@ static void sample_cache(struct cache *c, struct resource_sample *s)
     c->refused_since = 0;
 }
 
-// A lane has moved if another job is first.
+// Each lane is a queue of jobs that wait for a file. It has made progress if another job is first, which shows in that job's start time.
 static void sample_files(struct files *f, struct resource_sample *s)
 {
     s->used += f->n;

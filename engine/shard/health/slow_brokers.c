@@ -1,4 +1,9 @@
-// See slow_brokers.h.
+// Adds up, prints and parses the reports on brokers whose replicas are out of their ISRs for slowness (slow_brokers.h). All functions are
+// pure.
+//
+// A sum adds the partitions and the missing records, keeps the earliest start, and takes the write times of the slowest part with the
+// highest cause. The text comes from other brokers, perhaps of other releases, so the parser rejects malformed or overflowing numbers,
+// but accepts further fields and unknown causes.
 #include "engine/shard/health/slow_brokers.h"
 
 #include <inttypes.h>
@@ -52,7 +57,7 @@ void slow_broker_print(const struct slow_broker *b, char text[SLOW_BROKER_TEXT_M
                    (int)b->cause, b->partitions, b->behind, b->since_ms, b->age_ms, b->write_us, b->usual_us);
 }
 
-// Also takes the space after it.
+// Parses the decimal number at *at, and moves *at past the space after it. Returns false if there is no valid number.
 static bool take_number(const char *text, size_t n, size_t *at, int64_t *out)
 {
     size_t first = *at;

@@ -1,5 +1,16 @@
-// See slow_replicas.h. A follower's sample begins when records are ready for it, or are sent. It ends when the partition that was sent
-// first reports progress, so it measures one round and not the backlog.
+// Times the writes of followers and of this broker's own disks, and takes a replica that is far slower than the others out of the ISR.
+// See docs/internals/slow-nodes.md.
+//
+// 1. Each reactor keeps an *account* for each log directory of its followers and of its own broker. An account runs one *sample* at a
+//    time, which times one write.
+// 2. A follower's sample begins when records are ready for it, or are sent. It ends when the partition that was sent first reports
+//    progress, so it measures one round and not the backlog. A sample of the own disk runs from an append until it could be acknowledged.
+// 3. While samples run, a timer checks them every 25 ms. slowness.c decides whether an account is an *outlier*.
+// 4. If enough replicas remain, as counted by a census (isr_census.h), leader.c proposes an ISR without an outlier. The follower then
+//    stays out for a *probation*. If the own disk is the outlier, engine/repl hands the leaderships over. remedy.c has these rules.
+//
+// To avoid blaming a healthy follower, samples leave out pauses of this reactor, and replicas that are throttled or catch up in the
+// background. A *row* is the shards of one reactor, and the *front* is the first of them.
 #include "engine/shard/health/slow_replicas.h"
 
 #include "engine/base/hash.h"
@@ -12,43 +23,55 @@
 
 #include <stdlib.h>
 
+// The timer's period, and how late it has to be to show that this reactor was paused.
 static const uint64_t CHECK_NS = 25 * MS, OWN_PAUSE_NS = 50 * MS;
-static const uint64_t SAMPLE_MAX_NS = 3 * SECOND; // its partition may have failed alone
-static const uint64_t NEW_ROLE_NS = 3 * SECOND;   // for a follower to find its leader, and create the log
-static const uint64_t RECENT_NS = 5 * SECOND;     // partitions that were written since then shrink together
+// A sample is ended after this long, since its partition alone may have failed.
+static const uint64_t SAMPLE_MAX_NS = 3 * SECOND;
+// The time that a follower gets to find a new leader, and to create the log.
+static const uint64_t NEW_ROLE_NS = 3 * SECOND;
+// Partitions that were written within this time shrink their ISRs together.
+static const uint64_t RECENT_NS = 5 * SECOND;
+// A follower's last fetch, or its report of a slow disk, counts for this long.
 static const uint64_t SILENT_NS = 3 * SECOND;
-static const uint64_t MISSED_NS = 2 * SECOND; // without a fetch for any storage thread
-static const uint64_t PARKED_NS = 3 * SECOND; // at most, between two visits of a parked partition
+// A broker is missed if no storage thread has had a fetch from it for this long.
+static const uint64_t MISSED_NS = 2 * SECOND;
+// The longest time between two visits of an idle partition that a fetch session has parked.
+static const uint64_t PARKED_NS = 3 * SECOND;
+// The own disk stops counting as slow if it was not compared with followers for this long.
 static const uint64_t UNCOMPARED_NS = 30 * SECOND;
+// The `broker` of an account for one of this broker's own directories.
 enum { SELF = -1 };
 
-// Of one broker's log directory. Topics with write caching have their own, because they mostly wait only for its page cache.
+// The account of one log directory of one broker. Topics with write caching have a separate account, because they mostly wait only for
+// the page cache. Times are monotonic ns.
 struct slow_account {
     struct slowness s;
     struct slow_account *next;
-    int32_t broker;
-    struct sl_uuid directory;
-    bool cached, was_outlier;
-    uint32_t slot;        // of health.slow_until
-    int64_t broker_epoch; // of its last attachment
-    uint32_t behind;      // in-sync partitions that lack records
-    uint64_t sample;      // the number of the running sample
-    uint64_t sent_at;     // when its records were sent; 0: not yet
-    uint64_t reported_at; // its last fetch with SLOW_DISK_RACK
-    uint64_t compared_at; // the own disk's last sample as a leader
+    int32_t broker;           // a follower's id, or SELF
+    struct sl_uuid directory; // the directory's id; for SELF, made from its number
+    bool cached, was_outlier; // it is for topics with write caching; it was an outlier at the last check
+    uint32_t slot;            // its index in health.slow_until
+    int64_t broker_epoch;     // the follower's, at the last slow_attach; -1: none yet
+    uint32_t behind;          // how many in-sync partitions lack records there
+    uint64_t sample;          // the number of the running sample
+    uint64_t sent_at;         // when that sample's records were sent; 0: not yet
+    uint64_t reported_at;     // the follower's last fetch with SLOW_DISK_RACK
+    uint64_t compared_at;     // for SELF: the last append as a leader, when it was compared with followers
 };
 
-// Of one reactor.
+// The accounts and the timer of one reactor.
 struct slow_watch {
     struct shard *front;
-    struct slow_account *accounts, *own[SHARD_DIRS_MAX][2]; // by directory, and by `cached`
-    struct list_node
-        delayed; // struct replica: leaders that wait for an outlier, or for a replica outside of the ISR
+    // The list of all accounts, and this broker's own by directory and by `cached`.
+    struct slow_account *accounts, *own[SHARD_DIRS_MAX][2];
+    // The leaders (struct replica) that wait for an outlier, or for a replica outside of the ISR. The timer checks their ISRs.
+    struct list_node delayed;
     struct timer check;
-    uint64_t due, checks;
-    bool stopped, is_off;
+    uint64_t due, checks; // when the timer should fire, in ns; a count of its runs
+    bool stopped, is_off; // the shards are stopping; sluice.slow.replica.removal is off
 };
 
+// Returns the time, but never 0, which means "none" in an account.
 static uint64_t now_of(const struct shard *s)
 {
     return SL_MAX(reactor_now(s->r), UINT64_C(1));
@@ -75,7 +98,8 @@ static struct slow_account *account_of(struct slow_watch *w, int32_t broker, str
     return a;
 }
 
-// Its samples end when a response could be sent: at the log's safe end.
+// Returns the account of the partition's own log directory. Its samples end when a response could be sent: when the log's safe end, up to
+// which no kill loses a record, has passed the append.
 static struct slow_account *own_disk(const struct part *p)
 {
     struct slow_watch *w = p->s->row->slow;
@@ -105,13 +129,14 @@ static bool is_absent(const struct slow_account *a)
     return a->s.entered == SLOWNESS_ABSENT;
 }
 
-// ---- who may go -------------------------------------------------------------------------------------------------------------
+// ---- who may leave the ISR --------------------------------------------------------------------------------------------------
 static uint32_t floor_of(const struct leading *x)
 {
     return census_floor(x->peers_n + 1, x->min_in_sync);
 }
 
-// Of the ISR without its outliers or, if `outsider` is not NULL, of the whole ISR without that follower.
+// Returns whether the ISR suffices without its outliers, and whether a member fails, as bits of enum fact. If `outsider` is not NULL, the
+// first fact says instead whether the whole ISR suffices without that follower.
 static unsigned isr_facts(const struct part *p, const struct progress *outsider)
 {
     const struct leading *x = &p->replica->lead;
@@ -177,7 +202,8 @@ static void begin(struct slow_watch *w, struct slow_account *a)
     arm(w);
 }
 
-// A late timer shows that this reactor did not run. The followers' reports may have been waiting for it.
+// A late timer shows that this reactor did not run. The followers' reports may have been waiting for it, so the running samples start
+// over.
 static void discard_own_pause(struct slow_watch *w)
 {
     uint64_t now = now_of(w->front);
@@ -188,6 +214,7 @@ static void discard_own_pause(struct slow_watch *w)
         slowness_discard(&a->s, now);
 }
 
+// Ends the running sample, and begins the next if the replica still lacks records.
 static void finish(struct slow_watch *w, struct slow_account *a)
 {
     discard_own_pause(w);
@@ -196,8 +223,9 @@ static void finish(struct slow_watch *w, struct slow_account *a)
         begin(w, a);
 }
 
-// With those that are in sync or keep up; the own disk only with followers that sync. The leader always remains, so without its disk
-// one less is needed. A partition that has too few does not spoil the sample of another.
+// Chooses the accounts with which `a` is compared: those of the partition's replicas that are in sync or keep up. The own disk is
+// compared only with followers that sync to disk. The leader always remains, so without its disk one replica less is needed. A partition
+// with too few replicas does not replace the choice of a running sample.
 static void compare_within(struct slow_account *a, const struct part *p)
 {
     const struct leading *x = &p->replica->lead;
@@ -214,11 +242,14 @@ static void compare_within(struct slow_account *a, const struct part *p)
         a->s.others = peers;
 }
 
+// Returns whether the account's running sample waits for this partition.
 static bool is_sampled(const struct slow_track *t)
 {
     return t->account && t->account->s.since && t->account->sample == t->sample;
 }
 
+// Notes whether an in-sync follower lacks records of this partition. Begins a sample if so. Cancels a sample for which nothing was sent
+// once the follower lacks nothing.
 static void set_behind(const struct part *p, struct slow_track *t, bool behind)
 {
     struct slow_account *a = t->account;
@@ -268,7 +299,7 @@ void slow_on_append(struct part *p, int64_t end)
     struct slow_watch *w = p->s->row->slow;
     struct slow_account *a = w && !x->catches_up ? own_disk(p) : NULL;
     uint64_t now = now_of(p->s);
-    // A verdict that has stood without a comparison for so long may be due to a higher load, on all replicas.
+    // A disk that has counted as slow for so long without a comparison may only be under a higher load, like all replicas.
     if (a && x->lead.removes_slow) {
         if (now - a->compared_at >= UNCOMPARED_NS)
             slowness_forget(&a->s, false);
@@ -277,9 +308,9 @@ void slow_on_append(struct part *p, int64_t end)
     }
     if (SL_CANARY(CACHED_DISK_UNTIMED) && a && a->cached)
         a = NULL;
-    // Only this partition can end a sample that it began, also one in its account from before a change of write.caching.
+    // Only this partition can end a sample that it began, even one in the account that it had before a change of write.caching.
     bool is_busy = is_sampled(&x->own_disk) && !SL_CANARY(OWN_SAMPLE_REPLACED);
-    // After the hand-over, its writes as a follower show when the disk has recovered.
+    // A disk on probation is sampled in any role, so that after a hand-over its writes as a follower show when it has recovered.
     if (a && !a->s.since && !is_busy && (x->lead.removes_slow || on_probation(a, now))) {
         begin(w, a);
         x->own_disk = (struct slow_track){.account = a, .sample = a->sample, .offset = end};
@@ -312,8 +343,8 @@ void slow_on_sent(struct part *p, struct progress *f, uint32_t bytes)
     uint64_t now = now_of(p->s);
     if (!a || !bytes)
         return;
-    // A partition that fails on the follower is sent again and again, which says nothing of the others.
-    // Nor does one that waits for its throttle, or catches up in the background.
+    // A partition that fails on the follower is sent again and again from the same offset, which says nothing about the disk, so it is
+    // not sampled again. Nor is a partition that waits for its throttle, or catches up in the background.
     bool throttled = !f->is.in_sync && p->replica->lead.followers_throttle;
     bool paced =
         (throttled || (f->catches_up && !SL_CANARY(CATCH_UP_IS_SLOW))) && !SL_CANARY(THROTTLED_IS_SLOW);
@@ -336,9 +367,9 @@ void slow_on_fetch(struct part *p, struct progress *f, uint64_t rack)
     a->s.heard_at = now_of(p->s);
     if (rack && rack == shard_rack(SLOW_DISK_RACK, sizeof(SLOW_DISK_RACK) - 1))
         a->reported_at = a->s.heard_at;
-    // Each of its storage threads reports for itself.
+    // Each storage thread of the follower reports for itself, so one fetch without the report does not cancel it.
     a->s.admits_slow = a->reported_at && a->s.heard_at - a->reported_at < SILENT_NS;
-    // One that has just handed over has the whole log, and would rejoin before its first sample.
+    // A slow leader that has just handed over has the whole log, and would rejoin the ISR before its first sample.
     if (a->s.admits_slow && !f->is.in_sync && a->s.heard_at - p->replica->lead.began_at < NEW_ROLE_NS &&
         !on_probation(a, a->s.heard_at))
         slowness_declare(&a->s, a->s.heard_at);
@@ -353,7 +384,8 @@ static void refresh(void *arg, struct part *p)
     slow_refresh(p);
 }
 
-// A producer that waits for one storage thread writes nothing to the others, so each would begin to count only after the last.
+// Shares an outlier with the other storage threads, which then need only one slow sample. A producer that waits for one thread writes
+// nothing to the others, so each would otherwise begin to count only after the previous one.
 static void share_verdict(struct slow_watch *w, struct slow_account *a, uint64_t now)
 {
     struct health *h = w->front->disk.health;
@@ -364,8 +396,9 @@ static void share_verdict(struct slow_watch *w, struct slow_account *a, uint64_t
     a->s.suspect_until = h->slow_until[a->slot];
 }
 
-// One storage thread hears nothing of a live follower while its partitions are parked, or while a fetch waits.
-// With longer waits than usual it could not tell, and a follower that it had removed would return only with its next fetch.
+// Returns whether no storage thread has had a fetch from the broker lately. One thread alone hears nothing from a live follower while its
+// partitions are parked, or while a fetch waits. If fetches may wait longer than usual, silence proves nothing, and a follower that was
+// removed would return only with its next fetch.
 static bool is_missed(const struct slow_watch *w, const struct slow_account *a, uint64_t now)
 {
     const struct health *h = w->front->disk.health;
@@ -375,7 +408,7 @@ static bool is_missed(const struct slow_watch *w, const struct slow_account *a, 
            now >= h->fetched_at[health_follower(a->broker)] + MISSED_NS;
 }
 
-// Returns whether it has become an outlier.
+// Checks the account's running sample. Returns whether the account has just become an outlier, and logs that.
 static bool check_account(struct slow_watch *w, struct slow_account *a, uint64_t now)
 {
     a->s.is_missed = is_missed(w, a, now);
@@ -391,7 +424,7 @@ static bool check_account(struct slow_watch *w, struct slow_account *a, uint64_t
     if (a->broker == SELF)
         sl_log(SL_WARN, "repl",
                "a log directory is far slower than the followers write_ms=%.1f usual_ms=%.1f", ms, usual);
-    else if (!a->s.admits_slow) // so soon, one that has died looks the same
+    else if (!a->s.admits_slow) // this early, a dead follower looks the same as a slow one
         sl_log(SL_WARN, "repl",
                "a follower does not keep up: it may be down, unreachable or slow follower=%d write_ms=%.1f "
                "usual_ms=%.1f",
@@ -417,7 +450,8 @@ static void check(struct timer *t)
     }
     if (found)
         replica_each(w->front, refresh, NULL);
-    if (found || ++w->checks % 2 == 0) { // those of 50 ms share a request, and so an image
+    // Only every second run, so that the ISR changes of 50 ms share one request, and so one metadata image.
+    if (found || ++w->checks % 2 == 0) {
         struct list_node due, *n;
         list_init(&due);
         list_splice_back(&due, &w->delayed);
@@ -456,8 +490,8 @@ void slow_detach(const struct part *p, struct progress *f)
     f->slow = (struct slow_track){.offset = -1};
 }
 
-// A new process may keep its broker epoch, but it always begins fenced. Each storage thread clears the shared verdict, since
-// another one may have had the older image for longer.
+// Resets the account when its broker is fenced, shuts down or registers again. A new process may keep its broker epoch, but it always
+// begins fenced. Each storage thread clears the shared suspicion, since another thread may have had the older image for longer.
 static void follow_broker(const struct shard *s, struct slow_account *a, const struct replica_peer *is)
 {
     bool was_absent = is_absent(a), replaced = a->broker_epoch >= 0 && a->broker_epoch != is->broker_epoch;
@@ -512,7 +546,7 @@ void slow_destroy(struct shard_row *row)
     free(row->slow);
 }
 
-// ---- what others ask --------------------------------------------------------------------------------------------------------
+// ---- queries of other modules -----------------------------------------------------------------------------------------------
 bool replica_reports_slow_disk(const struct shard *front)
 {
     for (const struct slow_account *a = front->row->slow ? front->row->slow->accounts : NULL; a; a = a->next)

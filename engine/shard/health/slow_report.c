@@ -1,26 +1,28 @@
-// This file publishes a reactor's slow brokers (slow_brokers.h) in the broker's `struct health`.
+// Publishes which brokers are out of ISRs for slowness (slow_brokers.h). Each reactor sums up the partitions that it leads, and stores
+// the result in its own slot of the broker's `struct health`. Metrics and health checks add up the slots under a lock, so they never wait
+// for a shard.
 #include "engine/shard/shard_private.h"
 #include "engine/shard/health/slow_brokers.h"
 #include "engine/shard/health/slow_replicas.h"
 
-struct slow_survey {
+struct slow_scan {
     struct slow_brokers found;
-    bool may_change;
+    bool may_change; // an unfenced follower is out of an ISR, so the caller has to publish again
 };
 
-static void survey_partition(void *arg, struct part *p)
+static void scan_partition(void *arg, struct part *p)
 {
-    struct slow_survey *s = arg;
+    struct slow_scan *s = arg;
     s->may_change |= leader_add_slow_brokers(p, &s->found);
 }
 
 bool slow_brokers_publish(struct shard *front)
 {
     struct health *h = front->disk.health;
-    struct slow_survey s = {0};
+    struct slow_scan s = {0};
     if (!h)
         return false;
-    replica_each(front, survey_partition, &s);
+    replica_each(front, scan_partition, &s);
     pthread_mutex_lock(&h->slow_lock);
     h->slow[reactor_id(front->r)] = s.found;
     pthread_mutex_unlock(&h->slow_lock);

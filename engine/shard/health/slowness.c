@@ -1,26 +1,41 @@
-// See slowness.h.
+// The arithmetic that decides whether a replica is an *outlier*, far slower than the others. slowness.h has the states and the interface.
+// A *sample* is the duration of one write, and the *reference* is what it should take, judging by the other replicas.
+//
+// A sample is compared with three bounds, each a least duration and a multiple of the others' time. It must also exceed five times the
+// replica's usual duration.
+// - SLOW: the time of such samples adds up, and fades again at half speed. 1.5 s of it make an outlier.
+// - STALLED: one sample that goes 150 ms beyond this bound suffices.
+// - SILENT: a follower that has not fetched for 2 s is an outlier at once, even without a history.
+//
+// An outlier stays on *probation* until its slow time has faded, for 2 to 30 s. Samples that are not slow teach the usual duration. If
+// there are too few replicas to compare with, nothing is slow, and an overload that slows all replicas makes no outlier.
 #include "engine/shard/health/slowness.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/time_units.h"
 
-// A sample exceeds a bound if it takes `least`, and so many times as long as those of the others.
+// A sample exceeds a bound if it takes longer than `least` ns, and `times_others` times as long as those of the other replicas.
 struct bound {
     uint64_t least, times_others;
 };
 static const struct bound STALLED = {100 * MS, 10}, SLOW = {20 * MS, 5}, SILENT = {2 * SECOND, 2};
+// A slow sample takes TIMES_USUAL times the usual duration, which is known after HISTORY_SAMPLES samples.
 enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8, STRAIN_WEIGHT = 8 };
 
-// An outlier has been SLOW for so long; or STALLED for so long beyond that bound, with a third of its earlier slow time.
+// An outlier has been SLOW for the first duration, or STALLED for the second beyond that bound. A third of its earlier slow time counts
+// towards the second.
 static const uint64_t OUTLIER_SLOW_NS = 1500 * MS, OUTLIER_STALLED_NS = 150 * MS;
-// So much of the rest between two SLOW samples counts with them, so that a light load finds an outlier as soon as a heavy one.
+// Up to SLOW_REST_NS of the idle time between two SLOW samples counts as slow too, so that a light load finds an outlier as soon as a
+// heavy one. Idle time beyond REST_MAX_NS does not count at all.
 static const uint64_t SLOW_REST_NS = 300 * MS, REST_MAX_NS = 3 * SECOND;
 
-// A large round is slow on every disk: it gets the time for 10 MB/s.
+// A large write is slow on every disk, so the bytes beyond SMALL_BYTES get the time for 10 MB/s.
 enum { SMALL_BYTES = 256 << 10, NS_PER_BYTE = 100 };
 
+// The time in which strain fades (see time_as_other), and the writing time over which the usual duration is averaged.
 static const uint64_t STRAIN_NS = 5 * SECOND, USUAL_NS = 300 * SECOND;
 static const uint64_t PROBATION_MIN_NS = 2 * SECOND, PROBATION_MAX_NS = 30 * SECOND;
+// Slow time takes this many times as long to fade.
 enum { PROBATION_TIMES = 2 };
 
 // ---- bounds -----------------------------------------------------------------------------------------------------------------
@@ -34,6 +49,7 @@ uint64_t slowness_time(const struct slowness *a, uint64_t now)
     return SL_MAX(a->last, a->since ? now - a->since : 0);
 }
 
+// Returns the value that lies the fraction `weight` of the way from `from` to `to`.
 static uint64_t toward(uint64_t from, uint64_t to, double weight)
 {
     return (uint64_t)((double)from + ((double)to - (double)from) * SL_MIN(weight, 1.0));
@@ -44,13 +60,16 @@ static uint64_t strain_of(const struct slowness *a, uint64_t now)
     return toward(a->strain, 0, (double)(now - a->strained_at) / (double)STRAIN_NS);
 }
 
-// Overloaded disks fall behind in turn. While producers wait for one of them the others are fast for a moment, which proves nothing.
+// Returns the duration with which a replica counts when another is compared with it. Overloaded disks fall behind in turn, and while
+// producers wait for one of them the others are fast for a moment, which proves nothing. So a replica's *strain*, its recent unusually
+// long samples, raises this duration.
 static uint64_t time_as_other(const struct slowness *a, uint64_t now)
 {
     return SL_MAX(slowness_time(a, now), STRAIN_WEIGHT * strain_of(a, now));
 }
 
-// The slowest of the fastest that would remain, so that two slow replicas of five do not hide each other. NULL: there are too few.
+// Of the `remaining` fastest other replicas, returns the slowest, so that two slow replicas of five do not hide each other. Returns NULL
+// if there are too few.
 static const struct slowness *slowest_remaining(const struct slowness *a, uint64_t now)
 {
     const struct slowness *found = NULL;
@@ -66,19 +85,21 @@ static const struct slowness *slowest_remaining(const struct slowness *a, uint64
     return found;
 }
 
-// What its writes should take by the others' times. One that has always been slower keeps that ratio under load.
+// Returns how long the replica's writes should take, judging by the others. A replica that has always been slower keeps that ratio under
+// load.
 static uint64_t reference_of(const struct slowness *a, uint64_t now)
 {
     const struct slowness *other = slowest_remaining(a, now);
     if (!other || (!has_history(a) && !a->admits_slow))
-        return USUAL_NS; // longer than any sample
+        return USUAL_NS; // longer than any sample, so none is slow
     bool slower =
         has_history(a) && other->usual && a->usual > other->usual && !SL_CANARY(SLOW_WITHOUT_HISTORY);
     double time = SL_CANARY(SLOW_WITHOUT_COMPARISON) ? 0 : (double)time_as_other(other, now);
     return (uint64_t)SL_MIN(slower ? time * (double)a->usual / (double)other->usual : time, (double)USUAL_NS);
 }
 
-// On probation a follower's rounds are large because it is slow, so their size is no excuse.
+// Returns by how many ns the running sample exceeds the bound, or 0. On probation a follower's writes are large because it is slow, so
+// their size is no excuse.
 static uint64_t excess_over(const struct slowness *a, const struct bound *b, uint64_t reference, uint64_t now)
 {
     uint64_t time = now - a->since, usual = has_history(a) && !SL_CANARY(SLOW_WITHOUT_HISTORY) ? a->usual : 0;
@@ -87,7 +108,7 @@ static uint64_t excess_over(const struct slowness *a, const struct bound *b, uin
     return time - SL_MIN(time, SL_MAX(SL_MAX(b->least, b->times_others * reference), TIMES_USUAL * usual));
 }
 
-// ---- the verdict ------------------------------------------------------------------------------------------------------------
+// ---- states -----------------------------------------------------------------------------------------------------------------
 enum slowness_state slowness_state(const struct slowness *a, uint64_t now)
 {
     if (a->entered != SLOWNESS_OUTLIER || now - a->slow_at < PROBATION_MIN_NS)
@@ -95,7 +116,7 @@ enum slowness_state slowness_state(const struct slowness *a, uint64_t now)
     return now < a->probation_until ? SLOWNESS_PROBATION : SLOWNESS_NORMAL;
 }
 
-// Only time leads to a probation, and only a return ends an absence.
+// Only time leads to a probation, and only slowness_return ends an absence.
 static void enter(struct slowness *a, enum slowness_state state)
 {
     SL_ASSERT(state != SLOWNESS_PROBATION);
@@ -160,8 +181,9 @@ void slowness_begin(struct slowness *a, uint64_t now)
     a->partial = false;
 }
 
-// This needs no history, and only the others' writes during the sample count. So no earlier event can hide a dead follower.
-// A suspect's write need not last as long: a blocked producer reaches the storage threads in turn, and would wait for each.
+// Returns whether a follower has stopped fetching while the others write. This needs no history, and only the others' writes during the
+// sample count, so no earlier event can hide a dead follower. If another storage thread has already found the follower slow, a shorter
+// sample suffices: a blocked producer reaches the threads in turn, and would wait for each.
 static bool is_silent(const struct slowness *a, uint64_t now)
 {
     bool is_suspect = a->is_missed && now < a->suspect_until && now - a->since > a->tolerated;
@@ -188,7 +210,8 @@ void slowness_check(struct slowness *a, uint64_t now)
     if (!silent && !beyond)
         return;
     uint64_t from = SL_MAX(a->since, a->counted_at), rest = from - a->counted_at;
-    rest = a->counted_at == a->sampled_at && rest <= REST_MAX_NS ? rest : 0; // nothing fades in it
+    // `rest` is the idle time since the previous sample, if that was slow and recent. No slow time fades during it.
+    rest = a->counted_at == a->sampled_at && rest <= REST_MAX_NS ? rest : 0;
     uint64_t lasted = slowness_lasted(a->clear_at, from - rest) + SL_MIN(rest, SLOW_REST_NS) + now - from;
     a->clear_at = now + SL_MIN(PROBATION_TIMES * lasted, PROBATION_MAX_NS);
     a->counted_at = now;
@@ -199,6 +222,7 @@ void slowness_check(struct slowness *a, uint64_t now)
         slowness_declare(a, now);
 }
 
+// Adds a sample to the usual duration, weighted by its length. It is capped, so that one long write changes little.
 static void learn_usual(struct slowness *a, uint64_t time)
 {
     uint64_t capped = has_history(a) ? SL_MIN(time, TIMES_USUAL * SL_MAX(a->usual, MS)) : time;
@@ -216,7 +240,8 @@ void slowness_end(struct slowness *a, uint64_t now)
         return;
     a->last = time;
     a->sampled_at = now;
-    if (slowness_on_probation(a, now)) { // it was alone in that
+    // The other replicas were fast meanwhile, so these samples are no sign of an overload.
+    if (slowness_on_probation(a, now)) {
         a->strain = 0;
         return;
     }
