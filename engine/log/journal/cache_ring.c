@@ -1,4 +1,17 @@
-// The space of a cache ring, and the writes that take its entries to the page cache. See cache_ring.h.
+// The space accounting and the writes of a shard's cache ring. The ring is a circular file in the page cache with a copy of each
+// write.caching batch that is not durable yet, so that a kill of the process loses no acknowledged record (S20). cache_ring.h has the
+// interface, cache_ring_private.h the ring's state, and cache_ring_file.c creates and removes the files.
+//
+//   1. cache_ring_add puts a batch's entry at `head`, and into the last queued write. A *hold* keeps that space from being overwritten. A
+//      large batch is not copied: the write *borrows* it from the log's memory (a *loan*).
+//   2. cache_ring_flush starts the first queued write, as a buffered write without a sync. Only one is in flight at a time.
+//   3. When the write completes, the owner (the shard) is notified for each *stream*, which is one log, and may acknowledge the batches.
+//   4. Once the batches are durable in the journal or the segment, cache_ring_release drops their holds, which frees the space.
+//
+// If the ring is full, appends wait for owner.changed. If a write takes 250 ms, the ring counts as stalled and takes no batch until that
+// write ends; the owner flushes the waiting batches to disk instead. If a file cannot be opened or written, its queued writes are reported
+// as lost, so their batches count only when durable. After a shortage, such as a full disk, the ring then pauses for cfg.file_ms. Any other
+// error is reported to owner.failed, which takes the log directory offline.
 #include "engine/log/journal/cache_ring_private.h"
 
 #include "engine/base/canary.h"
@@ -10,34 +23,35 @@
 
 #include <string.h>
 
-// Fractions of the ring's bytes: the largest entry, and what may wait for its write before appends do.
+// Divisors of the ring's size. An entry may take a quarter of it, and appends wait while more than a sixteenth is queued for writing.
 enum { ENTRY_SHARE = 4, QUEUE_SHARE = 16 };
-// After so long without the end of a write, the journal is the better way. A busy disk alone delays ext4's writes by less.
+// If no write ends for this long, the journal is the faster way. A disk that is merely busy delays ext4's buffered writes by less.
 enum { STALL_MS = 250 };
 
+// Keeps the ring from `from` on from being overwritten, until one or more consecutive batches of a stream are durable.
 struct ring_hold {
-    struct list_node in_ring, in_stream;
-    uint64_t from;      // position
-    int64_t end_offset; // of its last batch
+    struct list_node in_ring, in_stream; // on cache_ring.holds and ring_stream.holds
+    uint64_t from;                       // ring position of the first batch's entry
+    int64_t end_offset;                  // the offset after the last batch
 };
 
-// What a write has of one stream.
+// What one write contains of one stream, for the report to the owner when the write ends.
 struct ring_mark {
-    struct ring_stream *stream; // NULL: it was forgotten
-    int64_t end_offset;
-    uint64_t bytes;
-    const void *holder; // of its last loan
+    struct ring_stream *stream; // NULL after cache_ring_forget
+    int64_t end_offset;         // the offset after the stream's last batch in this write
+    uint64_t bytes;             // bytes of the stream's batches in this write
+    const void *holder;         // the buffer that the stream's last loan came from
 };
 
-// Entries that follow each other in one file.
+// One write of entries that follow each other in one file.
 struct ring_write {
-    struct list_node node;
+    struct list_node node; // on cache_ring.writes or spare_writes
     struct ring_file *file;
-    uint64_t number, at; // `at`: bytes into the file
-    size_t done;
-    struct ring_buffer entries;
-    uint64_t pinned; // its part of cache_ring.pinned
-    struct ring_mark *marks;
+    uint64_t number, at;        // the write's serial number, from 1, and its start in the file, in bytes
+    size_t done;                // bytes written so far; a short write is continued
+    struct ring_buffer entries; // the bytes to write
+    uint64_t pinned;            // this write's part of cache_ring.pinned, in bytes
+    struct ring_mark *marks;    // one for each stream with a batch in this write
     uint32_t marks_n, marks_cap;
 };
 
@@ -58,6 +72,7 @@ uint64_t cache_ring_tail(const struct cache_ring *ring)
     return n ? list_entry(n, struct ring_hold, in_ring)->from : ring->head;
 }
 
+// Updates the gauge of held bytes.
 static void report_use(struct cache_ring *ring)
 {
     uint64_t held = ring->head - cache_ring_tail(ring);
@@ -65,18 +80,20 @@ static void report_use(struct cache_ring *ring)
     ring->reported = held;
 }
 
+// Returns where `head` lies in the current file, in bytes.
 static uint64_t head_in_file(const struct cache_ring *ring)
 {
     return ring->current ? (ring->head - ring->current->begin) % ring->cfg.bytes : 0;
 }
 
-// What stays unused at the end of the file, since an entry does not wrap.
+// Returns the bytes to leave unused at the end of the file before an entry of `size` bytes, since an entry does not wrap around.
 static uint64_t skipped_before(const struct cache_ring *ring, uint64_t size)
 {
     uint64_t rest = ring->cfg.bytes - head_in_file(ring);
     return size > rest ? rest : 0;
 }
 
+// Whether an entry of `size` bytes would overwrite nothing that is held, and the queue of writes is short enough.
 static bool fits(const struct cache_ring *ring, uint64_t size)
 {
     uint64_t held = SL_CANARY(RING_OVERWRITES) ? 0 : ring->head - cache_ring_tail(ring);
@@ -86,7 +103,7 @@ static bool fits(const struct cache_ring *ring, uint64_t size)
 
 bool cache_ring_takes(const struct cache_ring *ring, uint32_t bytes)
 {
-    // A growing file would take the space that the ballast has lent.
+    // While the ballast (the reserve for a full disk) has lent space, a growing file would take that space away.
     return ring_entry_size(IO_BLOCK, bytes) <= ring->cfg.bytes / ENTRY_SHARE && !ring->closing &&
            !ring->stalled && reactor_now(ring->r) >= ring->rests_until &&
            (ring->current || ring_file_can_begin(ring)) && !store_is_borrowing(ring->store);
@@ -116,6 +133,7 @@ static void on_notify(struct ready *w)
     ring->owner.changed(ring->owner.ctx);
 }
 
+// Wakes the fibers that wait to remove a file, and notifies the owner if the entry that waits for room now fits.
 static void note_freed(struct cache_ring *ring)
 {
     fiber_cond_broadcast(&ring->changed);
@@ -158,7 +176,7 @@ void cache_ring_forget(struct cache_ring *ring, struct ring_stream *s)
 }
 
 // ---- adding -------------------------------------------------------------------------------------------------------------
-// The write that the entry at `head` belongs to.
+// Returns the write for the entry at `head`: the last queued write if it has not started and ends exactly there, or else a new one.
 static struct ring_write *open_write(struct cache_ring *ring)
 {
     struct ring_write *w = write_of(list_last(&ring->writes));
@@ -180,6 +198,7 @@ static struct ring_write *open_write(struct cache_ring *ring)
     return w;
 }
 
+// Holds the entry at `head` until `end_offset` is released. With `joins` the stream's newest hold is extended, if there is one.
 static void hold(struct cache_ring *ring, struct ring_stream *s, int64_t end_offset, bool joins)
 {
     struct ring_hold *h = joins ? newest_hold(s) : NULL;
@@ -197,7 +216,7 @@ bool cache_ring_borrows(const struct cache_ring *ring, uint64_t holder_bytes)
     return ring->pinned + holder_bytes <= ring->cfg.pinned_bytes;
 }
 
-// A stream's batches follow each other in memory, so a holder counts once in a write.
+// Counts the memory that a loan keeps allocated. A stream's batches follow each other in memory, so a buffer counts once in a write.
 static void count_pinned(struct cache_ring *ring, struct ring_write *w, struct ring_mark *m,
                          const struct ring_loan *loan)
 {
@@ -242,7 +261,8 @@ static void write_free(struct ring_write *w)
     free(w);
 }
 
-// Two spares are enough for writes that take turns. The owner's callbacks may add entries, and forget streams.
+// Ends the first queued write, and reports its batches to the owner as written or lost. The owner's callbacks may add entries and forget
+// streams. Up to two writes are kept for reuse: one is filled while the other is in flight.
 static void write_end(struct cache_ring *ring, bool written)
 {
     struct ring_write *w = write_of(list_first(&ring->writes));
@@ -270,6 +290,7 @@ static void write_end(struct cache_ring *ring, bool written)
     note_freed(ring);
 }
 
+// Declares the ring stalled once the first queued write has waited for STALL_MS, and reports all waiting streams to the owner.
 static void on_stall(struct timer *t)
 {
     struct cache_ring *ring = SL_CONTAINER_OF(t, struct cache_ring, stall);
@@ -317,7 +338,7 @@ static void on_written(struct io_op *op, int32_t res)
     } else {
         cache_ring_break(w->file, res && res != -EINTR ? res : -ENOSPC);
     }
-    if (w->done == w->entries.bytes) // still in flight, so that no entry is added to it
+    if (w->done == w->entries.bytes) // `flying` is still set, so the callbacks add no entry to this write
         write_end(ring, true);
     ring->flying = false;
 }
@@ -335,7 +356,7 @@ bool cache_ring_flush(struct cache_ring *ring)
     ring->flying = true;
     ring->op = (struct io_op){.done = on_written};
     reactor_count(ring->r, METRIC_CACHE_RING_WRITES, 1);
-    // On the reactor a buffered write could wait for a frozen file system, or for its journal.
+    // IO_WRITE_BUSY keeps the write off the reactor's thread, where it could block on a frozen file system or on its journal.
     io_writev(reactor_io(ring->r), &ring->op, w->file->handle, ring->iov, n, w->at + w->done, IO_WRITE_BUSY);
     return true;
 }

@@ -1,13 +1,16 @@
-// This file assembles the entries of a cache ring's write without copying large batches. See cache_ring_buffer.h.
+// Assembles the bytes of one write to a cache ring (cache_ring.h) without copying large batches. Entry headers, padding and small batches
+// are copied into one buffer. For each *loan*, which is a piece of a batch that stays in its log's memory, only the place in that buffer is
+// noted. ring_buffer_iov then interleaves both for writev. Lack of memory ends the process.
 #include "engine/log/journal/cache_ring_buffer.h"
 
 #include "engine/base/must.h"
 
 #include <string.h>
 
+// A loan, and where it belongs among the copied bytes.
 struct ring_splice {
     struct ring_loan loan;
-    size_t at; // so many bytes of the copies come before it
+    size_t at; // so many bytes of ring_buffer.copies come before the loan
 };
 
 void ring_buffer_add(struct ring_buffer *b, const struct ring_entry *e, const struct sl_uuid *life,
@@ -32,11 +35,11 @@ void ring_buffer_add(struct ring_buffer *b, const struct ring_entry *e, const st
     b->bytes += size;
 }
 
-// The pieces so far, and the bytes that are still to be skipped before the first.
+// An array of iovecs that is being filled.
 struct gathering {
     struct iovec *out;
     uint32_t n, max;
-    size_t skip;
+    size_t skip; // bytes still to be skipped before the first iovec
 };
 
 static void gather(struct gathering *g, const void *p, size_t len)

@@ -1,5 +1,5 @@
-// The bytes of one write of a cache ring: copies, and between them large batches that stay where their logs have them.
-// The shard's reactor only.
+// The bytes of one write to a cache ring (cache_ring.h). They consist of copies and, between them, *loans*: pieces of large batches that
+// are written straight from their logs' memory. The shard's reactor only.
 #ifndef SLUICE_ENGINE_LOG_JOURNAL_CACHE_RING_BUFFER_H
 #define SLUICE_ENGINE_LOG_JOURNAL_CACHE_RING_BUFFER_H
 
@@ -13,15 +13,15 @@ struct ring_buffer {
     size_t bytes; // of the copies and the loans together
 };
 
-// Appends an entry of the run `life`. With `n` loans, those are its batch, and the buffer takes over their references.
-// It panics without memory.
+// Appends an entry; `life` is the id of the broker's run. If `n` is not 0, the loans make up the entry's batch, and the buffer takes over
+// their references. It panics without memory.
 void ring_buffer_add(struct ring_buffer *b, const struct ring_entry *e, const struct sl_uuid *life,
                      const struct ring_loan *loans, uint32_t n);
-// Describes the bytes from `from` on in at most `max` pieces, and returns their number. They are valid until the buffer changes.
+// Describes the buffer from byte `from` on in at most `max` iovecs, and returns their number. They are valid until the buffer changes.
 uint32_t ring_buffer_iov(const struct ring_buffer *b, size_t from, struct iovec *out, uint32_t max);
-// Empties it, and returns the loans to `owner`. It keeps its own memory.
+// Empties the buffer, and returns the loans through owner->release. The buffer keeps its own memory for reuse.
 void ring_buffer_clear(struct ring_buffer *b, const struct cache_ring_owner *owner);
-// It must be empty.
+// Frees the memory of a buffer, which must be empty.
 void ring_buffer_free(struct ring_buffer *b);
 
 #endif

@@ -1,6 +1,13 @@
-// The files of a cache ring. Each has a fiber, which opens it, has it replaced, and removes it. See cache_ring.h.
+// Creates, replaces and removes the files of a cache ring, which keeps write.caching batches in the page cache (cache_ring.h). No space is
+// allocated for a file, neither it nor its name is synced, and it is removed before the kernel would write it back. So normally no byte of
+// it reaches the disk. At most two files exist at a time, and each has a fiber that does this:
 //
-// No space is allocated for a file, and neither it nor its name is synced. So the file system normally never finds blocks for it.
+//   1. It creates the file, and makes it the current one, which takes new entries.
+//   2. After cfg.file_ms it starts a successor, or none if the ring is idle.
+//   3. It waits until the file's writes have ended and nothing *holds* it, that is until its batches are durable. Then it removes it.
+//
+// If a successor cannot be created because of a shortage, the current file stays in use. Any other failure to create a file goes to
+// cache_ring_break. A file that is still held when the ring closes, or whose directory has failed, is left for the next start.
 #include "engine/log/journal/cache_ring_private.h"
 
 #include "engine/base/canary.h"
@@ -20,12 +27,13 @@ void ring_file_switch(struct cache_ring *ring, struct ring_file *next)
     ready_push(ring->r, &ring->notify);
 }
 
+// Whether a file that was replaced may still have batches that are not durable.
 static bool is_held(const struct ring_file *f)
 {
     return cache_ring_tail(f->ring) < f->end && !SL_CANARY(RING_REMOVED_EARLY);
 }
 
-// Until it is not the current file any more. One of an idle ring gets no successor.
+// Returns when `f` is not the current file any more. Every cfg.file_ms it tries to replace `f`; an idle ring gets no successor.
 static void serve(struct ring_file *f)
 {
     struct cache_ring *ring = f->ring;
@@ -50,7 +58,7 @@ static void file_fiber(void *arg)
                    sizeof(path));
     io_file handle = fio_open(path, IO_RDWR | IO_CREATE | IO_EXCL | IO_COMMITS, 0600);
     f->handle = handle;
-    // Without a successor the current file goes on, and the kernel writes it back.
+    // If a shortage only prevents a successor, the current file stays in use, and the kernel may write it back.
     if (handle < 0 && (ring->current == f || !io_is_shortage(handle)))
         cache_ring_break(f, handle);
     if (handle >= 0 && ring->current && ring->current != f && ring->current->number < f->number) {
@@ -59,7 +67,8 @@ static void file_fiber(void *arg)
     }
     serve(f);
     FIBER_AWAIT(&ring->changed, UINT64_MAX, !f->writes && (!is_held(f) || ring->closing));
-    // A file that stays is harmless, and goes with the run's journal. Closing after the unlink spares the file system its blocks.
+    // A file that stays is harmless, and is removed with this run's journal. Closing only after the unlink keeps the file system from
+    // allocating blocks for the file.
     if (handle >= 0 && !is_held(f) && !store_failed(ring->store))
         (void)fio_unlink(path, false);
     if (handle >= 0)

@@ -1,4 +1,6 @@
-// See cache_ring_format.h.
+// Encodes and decodes the entries of a cache ring, the copy of write.caching batches in the page cache. cache_ring_format.h has the layout.
+// After a crash a ring's file has stale and torn entries among the valid ones. So decoding checks the marker, the entry's CRC, the batch's
+// own CRC and the ranges of the fields, and reports "no entry" if any check fails. `life` is the id of the broker's run.
 #include "engine/log/journal/cache_ring_format.h"
 
 #include "engine/base/bytes.h"
@@ -9,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+// Positions of the header's fields, in bytes.
 enum ring_field {
     R_CRC = RING_MARKER_BYTES,
     R_BYTES = 12,
@@ -24,6 +27,7 @@ enum ring_field {
 };
 SL_STATIC_ASSERT(R_RESETS + 4 == RING_ENTRY_HEADER && RING_ENTRY_HEADER % RING_ALIGN == 0, "no holes");
 
+// Covers the header after the CRC, the head, and those first bytes of the batch that the batch's own CRC leaves out.
 static uint32_t entry_crc(const uint8_t *entry, uint32_t head_bytes, const uint8_t *batch,
                           const struct sl_uuid *life)
 {
@@ -58,7 +62,7 @@ void ring_entry_encode(const struct ring_entry *e, const struct sl_uuid *life, u
     memcpy(out + front, e->batch, e->bytes);
 }
 
-// The CRCs say that it was written so. This says that recovery can compute with it.
+// Checks the batch and its CRC, and that offsets and positions are in ranges with which recovery can compute without overflow.
 static bool is_sound(const struct ring_entry *e)
 {
     struct batch_info b;
@@ -87,7 +91,7 @@ uint64_t ring_entry_decode(struct ring_entry *e, const struct sl_uuid *life, con
     if (e->bytes < BATCH_HEADER_SIZE || (e->head_bytes && e->head_bytes != e->position % JOURNAL_BLOCK))
         return 0;
     uint64_t covered = (uint64_t)RING_ENTRY_HEADER + e->head_bytes + BATCH_ATTRIBUTES;
-    if (n < covered) // the batch's length is believed only after the CRC
+    if (n < covered) // the batch's length is trusted only once the CRC has matched
         return covered;
     e->head = p + RING_ENTRY_HEADER;
     e->batch = e->head + e->head_bytes;

@@ -1,4 +1,13 @@
-// See cache_ring_read.h.
+// Reads a shard's cache ring at startup after a crash. The ring's files have copies of write.caching batches (cache_ring_format.h), and
+// replay_ring.c decides which of them to replay. All functions run in a fiber; cache_ring_read.h has their contract.
+//
+//   1. ring_reader_list finds the files of the crashed run by their names.
+//   2. ring_reader_scan tries to decode an entry at every multiple of 8 bytes, and reports those that verify.
+//   3. ring_reader_sync makes the entries that are needed durable. It syncs each file, compares the needed blocks in the page cache with
+//      the disk (by O_DIRECT), rewrites those that differ, and then syncs again.
+//
+// A read that fails with EIO is repeated block by block. A block that stays unreadable while the disk otherwise works is a *hole*: it reads
+// as zeros, and entries that touch it are skipped. If the disk cannot be read at all, or on any other error, the call fails.
 #include "engine/log/journal/cache_ring_read.h"
 
 #include "engine/base/canary.h"
@@ -17,6 +26,7 @@ static void set_path(struct ring_reader *rd, uint64_t number)
     ring_file_path(rd->dir, rd->life, rd->shard, number, rd->path, sizeof(rd->path));
 }
 
+// Collects the number of a file if its name is exactly that of a ring file of this run and shard.
 static int on_dirent(void *arg, const struct io_dirent *e)
 {
     struct ring_reader *rd = arg;
@@ -60,6 +70,7 @@ static int open_file(struct ring_reader *rd, uint64_t number)
     return SL_MIN(rd->handle, 0);
 }
 
+// Makes rd->buf at least `n` bytes long. Its content is lost if it grows.
 static int reserve(struct ring_reader *rd, size_t n)
 {
     if (n <= rd->buf_cap)
@@ -70,7 +81,7 @@ static int reserve(struct ring_reader *rd, size_t n)
     return rd->buf ? 0 : -ENOMEM;
 }
 
-// Reads a file that this start has read before, from the disk itself.
+// Tests whether the disk works at all, by reading the journal's file `current` with O_DIRECT. This start has read that file before.
 static int check_disk(const struct ring_reader *rd)
 {
     char path[SL_PATH_BYTES];
@@ -85,7 +96,7 @@ static int check_disk(const struct ring_reader *rd)
     return SL_MIN(rc, 0);
 }
 
-// After the whole piece has failed in spite of patience.
+// Reads a range block by block, after fio_read has failed on the whole of it in spite of its retries. Records the holes.
 static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
 {
     for (size_t i = 0, k = 0; i < n; i += k) {
@@ -111,7 +122,7 @@ static int read_singly(struct ring_reader *rd, uint64_t at, size_t n)
     return 0;
 }
 
-// Makes the buffer [at, at + n) of the open file. What cannot be read is zeros.
+// Fills rd->buf with the bytes [at, at + n) of the open file. Holes and bytes beyond the file's end become zeros.
 static int load(struct ring_reader *rd, uint64_t at, size_t n)
 {
     rd->holes_n = 0;
@@ -123,7 +134,7 @@ static int load(struct ring_reader *rd, uint64_t at, size_t n)
     return 0;
 }
 
-// An entry verifies in spite of an unreadable block if its own bytes there are zeros, as a batch's last byte often is.
+// Whether the entry at `at` overlaps a hole. It can verify all the same if its own bytes there are zeros, as a batch's last byte often is.
 static bool touches_hole(const struct ring_reader *rd, uint64_t at, uint64_t size)
 {
     uint32_t i = SL_LOWER_BOUND(uint32_t, k, rd->holes_n, rd->holes[k] < at / IO_BLOCK);
@@ -133,7 +144,7 @@ static bool touches_hole(const struct ring_reader *rd, uint64_t at, uint64_t siz
 // The scan reads whole blocks, as ring_reader_sync does, so that both find the same blocks unreadable.
 static int scan_file(struct ring_reader *rd, uint64_t len, size_t window, ring_entry_fn fn, void *arg)
 {
-    uint64_t from = 0, to = 0; // what the buffer has
+    uint64_t from = 0, to = 0; // the range of the file that rd->buf holds
     int rc = reserve(rd, RING_ENTRY_HEADER);
     for (uint64_t at = 0; at < len && !rc;) {
         struct ring_entry e;
@@ -161,7 +172,7 @@ int ring_reader_scan(struct ring_reader *rd, size_t window, ring_entry_fn fn, vo
         struct io_stat st;
         rc = open_file(rd, rd->numbers[i]);
         rc = rc ? rc : fio_stat(rd->path, &st);
-        if (!rc) // no ring is larger
+        if (!rc) // no ring is larger than INT32_MAX bytes
             rc = scan_file(rd, SL_ALIGN_DOWN(SL_MIN(st.size, (uint64_t)INT32_MAX), (uint64_t)RING_ALIGN),
                            window, fn, arg);
     }
@@ -193,12 +204,13 @@ int ring_reader_need(struct ring_reader *rd, uint32_t at, uint32_t size)
 
 // One file that is being compared with the disk.
 struct comparison {
-    io_file cached, direct;
-    uint8_t *disk; // takes `window` bytes
-    size_t window;
+    io_file cached, direct; // the file, opened without and with O_DIRECT
+    uint8_t *disk;          // buffer for what the disk has
+    size_t window;          // bytes that are compared at a time; whole blocks
 };
 
-// The buffer has `n` bytes of the file from `at` on. A block that the disk cannot read counts as one that differs.
+// Compares the `n` bytes in rd->buf, which the page cache has from `at` on, with the disk, and writes the blocks that differ again. A block
+// that the disk cannot read counts as different.
 static int rewrite_differences(struct ring_reader *rd, const struct comparison *c, uint64_t at, size_t n)
 {
     int whole = fio_read(c->direct, c->disk, SL_ALIGN_UP(n, (size_t)IO_BLOCK), at);
@@ -225,7 +237,8 @@ static int compare_range(struct ring_reader *rd, const struct comparison *c, con
     return rc;
 }
 
-// The first sync may report an old error. The second one counts (S8).
+// The first sync may report a failed write-back of the last run, so its EIO is no failure. The second sync decides (S8). It is left out if
+// the first succeeded and no block was rewritten.
 static int sync_file(struct ring_reader *rd, struct comparison *c)
 {
     int old = fio_fsync(c->cached, false);

@@ -1,40 +1,48 @@
-// A recycled file keeps its groups until new ones overwrite them, which on a quiet shard takes months. So the groups that may have
-// removed records are overwritten with zeros, as far as appends have not done that in time:
+// Erases deleted records from the journal (S4). A recycled journal file keeps its old commit groups until new ones overwrite them, which on
+// a quiet shard takes months. So journal_erase requests that all groups up to some *generation* (one use of one journal file) go. A timer
+// then has them overwritten with zeros, as far as appends have not overwritten them in time:
 //
-//   after half of erase_ms   those in free files, and in files that become free. Under load that is at most the end of a file, which
-//                            an earlier use has reached and the last one has not
-//   after erase_ms           the journal leaves its current file, if that has any, and asks for the checkpoint that frees the others
+//   - After half of erase_ms, it erases free files, and files that become free. Under load that is at most the end of a file, which an
+//     earlier use has reached and the last use has not. Such leftovers are called *stale*.
+//   - After erase_ms, the journal also leaves its current file, if that has such groups, and asks for the checkpoint that frees the files
+//     in use.
 //
-// Replay needs nothing of a free file (S4), and the next file begins each log with the start of its block (S5). Nothing is stored: a
-// start removes all files of the last run.
+// The background fiber in journal_file.c writes the zeros. That is safe because replay needs nothing of a free file (S4), and the next file
+// begins each log with the start of its block (S5). Erasing stops if the journal fails. Requests are not stored: after a crash the next
+// start removes all files of the last run anyway.
 #include "engine/log/journal/journal_private.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/time_units.h"
 
-enum { LOOKS = 180 }; // in erase_ms
+// The timer runs at most so many times in erase_ms.
+enum { LOOKS = 180 };
 
 static uint64_t patience_ns(const struct journal *j)
 {
     return (j->cfg.erase_ms ? j->cfg.erase_ms : JOURNAL_ERASE_MS) * MS;
 }
 
+// Whether there is a request, and it is at least `ns` old.
 static bool has_waited(const struct journal *j, uint64_t ns)
 {
     return j->eraser.first.generation && reactor_now(j->r) >= j->eraser.first.since + ns;
 }
 
 // ---- what the files have --------------------------------------------------------------------------------------------
+// Returns where the groups of the file's last use end, in bytes; 0 if it has none.
 static uint64_t end_of(const struct journal *j, const struct jfile *f)
 {
-    return f == j->cur ? j->cursor + j->open->count : f->end; // the open group may be its first
+    return f == j->cur ? j->cursor + j->open->count : f->end; // the file's first group may still be open
 }
 
+// Whether the file's last use has left groups of `generation` or an earlier one.
 static bool last_use_has(const struct journal *j, const struct jfile *f, uint64_t generation)
 {
     return end_of(j, f) && f->generation <= generation;
 }
 
+// Whether the file may have groups of `generation` or an earlier one, from its last use or stale.
 static bool file_has(const struct journal *j, const struct jfile *f, uint64_t generation)
 {
     return last_use_has(j, f, generation) ||
@@ -58,7 +66,8 @@ void jfile_forget_use(struct jfile *f)
     f->end = 0;
 }
 
-// Until the current file has a durable group, replay may take the first sequence from the end of the file before it.
+// Whether the current file has a durable group. Until then nothing is erased, because replay may take the first sequence number from the
+// end of the previous file.
 static bool has_begun(const struct journal *j)
 {
     return j->durable >= j->first_sequence;
@@ -74,6 +83,7 @@ bool jfile_erase_is_due(struct journal *j, struct jfile *f)
     return true;
 }
 
+// After erase_ms, returns the newest generation of a full file that has to be erased, but still awaits its checkpoint. Otherwise 0.
 static uint64_t newest_overdue(const struct journal *j)
 {
     uint64_t newest = 0;
@@ -102,6 +112,7 @@ static struct jfile *free_file_to_erase(struct journal *j)
     return NULL;
 }
 
+// Whether the background fiber already has a recycled file to erase, fill or grow.
 static bool prepares_one_again(const struct journal *j)
 {
     for (const struct jfile *f = j->files; f < j->files + j->files_n; f++)
@@ -110,7 +121,8 @@ static bool prepares_one_again(const struct journal *j)
     return false;
 }
 
-// One free file at a time, so that appends find the others. They come before the current one is left, or the journal might go on to them.
+// Takes the next step for the request under way. Only one free file is erased at a time, so that appends find the others. Free files are
+// erased before the current file is left, because the journal might otherwise go on to one that still has to be erased.
 static void step(struct journal *j)
 {
     struct jfile *f = free_file_to_erase(j);
@@ -128,6 +140,7 @@ static void step(struct journal *j)
         j->owner.full(j->owner.ctx, generation);
 }
 
+// Arms the timer, if there is a request.
 static void plan(struct journal *j)
 {
     uint64_t next = reactor_now(j->r) + patience_ns(j) / LOOKS;
@@ -155,7 +168,8 @@ void journal_erase_init(struct journal *j)
     timer_init(&j->eraser.timer, on_timer);
 }
 
-// Requests that come while one is under way wait together, from the first of them on. Otherwise they could keep it from ending.
+// Requests that come while one is under way are merged into `later`, whose time counts from the first of them. If they extended the request
+// under way, they could keep it from ever ending.
 void journal_erase(struct journal *j, uint64_t generation)
 {
     struct erasure *e = j->eraser.first.generation ? &j->eraser.later : &j->eraser.first;

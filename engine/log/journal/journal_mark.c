@@ -1,8 +1,13 @@
-// The journal's end marks say how far each shard's journal was durable some seconds ago. Nothing in the journal itself shows that its last
-// file is missing, empty or an older copy (S4). They lie beside its directory, since that may be an older copy as a whole.
+// Writes and reads the journal's *end marks*, which say how far each shard's journal was durable some seconds ago. Nothing in the journal
+// itself shows that its last file is missing, empty or an older copy. So startup fails if the journal ends before its mark (S4). The file
+// with the marks lies beside the journal's directory, since that directory may be an older copy as a whole.
 //
-// The file has a block for each shard, with the header of an empty group (journal.h) whose generation and durable-through are those of a
-// durable group with entries. So a mark is true whenever it verifies, and no response waits for it. Releases before 0.8.0 ignore the file.
+// The file has a block for each shard, with the header of an empty commit group (journal.h) whose generation and durable-through are those
+// of a durable group with entries. So a mark is true whenever it verifies, and no response waits for it. A fiber writes it after the first
+// such group of each journal file, and then every 10 s while there are new groups. Releases before 0.8.0 ignore the file.
+//
+// A mark that is missing or corrupt reads as "unknown". A write that meets a shortage is repeated after 10 s, EIO fails the journal, and
+// other errors are ignored.
 #include "engine/log/journal/journal_private.h"
 
 #include <errno.h>
@@ -14,7 +19,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/time_units.h"
 
-// Within one journal file. The first group of a file is marked at once.
+// The time between two marks within one journal file. The first group of a file is marked at once.
 static const uint64_t INTERVAL_NS = 10 * SECOND;
 
 static void mark_path(const char *journal_dir, char out[SL_PATH_BYTES])
@@ -65,6 +70,7 @@ static int write_mark(const struct journal *j, struct journal_mark mark)
     return rc;
 }
 
+// Arms the timer if a newer mark is due: for now if the journal has gone on to another file, or else for the end of the interval.
 static void plan(struct journal *j)
 {
     struct journal_marker *m = &j->marker;
@@ -75,7 +81,7 @@ static void plan(struct journal *j)
     timer_set(j->r, &m->timer, at_once ? reactor_now(j->r) : m->tried_at + INTERVAL_NS);
 }
 
-// After a shortage the next attempt is in time.
+// Writes the mark that is due. After a shortage the mark stays due, and is tried again at the usual interval.
 static void mark_fiber(void *arg)
 {
     struct journal *j = arg;

@@ -1,10 +1,13 @@
-// A run is the batches of one log that follow each other in one commit group and one range (direct.h). Only
-// what they have of the run's last, partial block goes to the journal. Whether a block is the last is not
-// known when a batch ends in it, so the batch's entry is *held* outside the group's stream, with its space
-// reserved, until the run grows or ends, or the group is sealed.
+// Keeps the journal entries of *direct* batches small. Such a batch is written straight to its segment, as part of a *range* of whole 4 KiB
+// blocks (direct.h). Its entry carries only its *edges*: its bytes in partial blocks at its two ends (JE_EDGES). JE_HEADLESS omits the
+// first edge, and JE_TAILLESS the last, where the range writes that block anyway. An *inline* batch is in the journal as a whole.
 //
-// An entry with JE_EDGES carries only the batch's bytes in its first and last partial block of the segment. JE_HEADLESS
-// omits the first of these two pieces, and JE_TAILLESS the last, because the range writes that block to the segment.
+// A *run* is the batches of one log that follow each other in one commit group and one range. Only their bytes in the run's last, partial
+// block need the journal. But when a batch ends in a block, it is not yet known whether a later batch will complete that block. So the
+// entry is *held* outside the group's byte stream, with its space reserved. If the run grows, the held entries enter the group without
+// their tails. If the run ends, or the group is sealed, they enter it with their tails.
+//
+// Without memory to hold an entry, the run ends and the entry is added as it is. After the journal has failed, entries are dropped.
 #include "engine/log/journal/journal_private.h"
 
 #include <errno.h>
@@ -13,11 +16,12 @@
 
 #include "engine/base/canary.h"
 
+// An entry that is held back from the open commit group.
 struct jheld {
-    struct list_node node;
-    struct jheld *next; // of the same run
+    struct list_node node; // on journal.held
+    struct jheld *next;    // the next held entry of the same run
     struct jentry e;
-    uint64_t reserved; // in the open group
+    uint64_t reserved; // bytes reserved for the entry in the open group
     uint8_t payload[]; // the partial blocks, or all of an inline batch
 };
 
@@ -50,6 +54,7 @@ void journal_release_held(struct journal *j)
     j->held_round++;
 }
 
+// Copies the entry and its payload, and counts them in the open group. Returns NULL without memory.
 static struct jheld *hold(struct journal *j, const struct jentry *e, const struct iovec *payload, uint32_t n)
 {
     uint64_t bytes = jentry_payload_len(e), at = 0;
@@ -81,7 +86,7 @@ uint64_t journal_add_batch(struct journal *j, struct journal_run *run, enum jour
                            const struct jentry *e, const struct iovec *payload, uint32_t n)
 {
     uint32_t head, tail;
-    if (run->round != j->held_round)
+    if (run->round != j->held_round) // journal_release_held has freed the run's entries meanwhile
         *run = (struct journal_run){.round = j->held_round};
     if (step != RUN_WAITS)
         run_release(j, run, step == RUN_GROWS);

@@ -1,4 +1,13 @@
-// See producer_file.h.
+// Writes and reads a shard's producer file, to which each checkpoint appends the producer entries that have changed (S16). producer_file.h
+// has the layout.
+//
+//   1. producer_file_begin switches to a new file if the present one has grown to three times the state.
+//   2. producer_file_add encodes changed entries into a queue of chunks in memory, and producer_file_write appends the full chunks.
+//   3. producer_file_sync writes the rest, syncs, and puts the file's number and length into the checkpoint.
+//   4. Once that checkpoint is durable, producer_file_commit removes the file that was replaced.
+//
+// A chunk leaves the queue only when it is written, so after an error such as a full disk the next checkpoint writes it. At startup, a
+// block that is missing, corrupt or from another file gives -EBADMSG, and the start fails.
 #include "engine/log/journal/producer_file.h"
 
 #include <errno.h>
@@ -13,6 +22,7 @@
 #include "engine/base/point.h"
 #include "engine/log/journal/store_private.h"
 
+// Positions and sizes in bytes: of a block's header, of a section's header, and of a row, which is an index and a producer entry.
 enum { AT_SHARD = 4, AT_LIFE = 8, AT_FILE = 24, AT_BLOCK = 28, HEADER = 32 };
 enum { AT_PARTITION = 16, AT_COUNT = 20, SECTION = 22 };
 enum { AT_ENTRY = 4, ROW = AT_ENTRY + PRODUCER_SNAPSHOT_ENTRY_SIZE };
@@ -25,17 +35,17 @@ enum {
 // The blocks of one write.
 struct chunk {
     struct list_node node;
-    uint8_t *data;
-    uint32_t blocks;
-    uint32_t used; // bytes of the last block
+    uint8_t *data;   // CHUNK_BYTES, aligned for O_DIRECT
+    uint32_t blocks; // blocks that have been begun
+    uint32_t used;   // bytes used in the last block
 };
 
 struct producer_file {
     struct store *store;
-    struct ckpt_head head;   // the file, and how many of its blocks are written
-    int64_t synced_blocks;   // -1: not even its name is durable
+    struct ckpt_head head;   // run, shard and number of the file, and how many of its blocks are written
+    int64_t synced_blocks;   // blocks that are durable; -1: not even the file's name is
     uint32_t oldest;         // the number of the oldest file that a checkpoint on disk may name
-    struct list_node queue;  // struct chunk
+    struct list_node queue;  // chunks that are not written yet, the oldest first
     struct fiber_mutex lock; // one writer at a time
 };
 
@@ -94,7 +104,7 @@ static struct chunk *chunk_add(struct producer_file *f)
     return c;
 }
 
-// The last chunk, with room for a section of one entry. NULL: out of memory.
+// Returns the last chunk, with room in its last block for a section of one entry. Returns NULL without memory.
 static struct chunk *queue_room(struct producer_file *f)
 {
     struct chunk *c = list_empty(&f->queue) ? NULL : list_entry(f->queue.prev, struct chunk, node);
@@ -109,6 +119,7 @@ static struct chunk *queue_room(struct producer_file *f)
     return c;
 }
 
+// Identifies the present file to a producer state, which tracks what that file has. A new file so gets all entries.
 static struct producer_copy copy_of(const struct producer_file *f)
 {
     return (struct producer_copy){f, f->head.producer_file};
@@ -165,6 +176,7 @@ void producer_file_destroy(struct producer_file *f)
     free(f);
 }
 
+// Completes the chunk's block headers and appends it to the file. Only on success is the chunk freed.
 static int write_chunk(struct producer_file *f, io_file h, struct chunk *c)
 {
     uint64_t at = (uint64_t)f->head.producer_blocks * IO_BLOCK;
@@ -189,7 +201,7 @@ static bool has_full_chunk(const struct producer_file *f)
     return f->queue.next != f->queue.prev;
 }
 
-// Without `all` the last chunk stays, because other fibers still add to it.
+// With `all`, writes the whole queue and syncs. Otherwise the last chunk stays, because other fibers still add to it.
 static int write_queue(struct producer_file *f, bool all)
 {
     char path[SL_PATH_BYTES];
@@ -228,7 +240,8 @@ int producer_file_begin(struct producer_file *f, uint32_t logs, uint64_t entries
             (void)producer_file_commit(f);
         SL_POINT("producer-file-replacing");
     }
-    return producer_file_write(f); // first, or the queue would grow with each attempt on a full disk
+    // Write what an earlier attempt has left before more is added, or the queue would grow with each attempt on a full disk.
+    return producer_file_write(f);
 }
 
 int producer_file_sync(struct producer_file *f, struct sbuf *image)
@@ -245,7 +258,7 @@ int producer_file_sync(struct producer_file *f, struct sbuf *image)
     return 0;
 }
 
-// If a power cut brings the name back, the next start removes it with the other files of this run.
+// The removal is not synced. If a power failure brings the file back, the next start removes it with the other files of this run.
 int producer_file_commit(struct producer_file *f)
 {
     char path[SL_PATH_BYTES];
@@ -281,6 +294,7 @@ int producer_block_walk(const uint8_t *block, producer_entry_fn fn, void *arg)
     return 0;
 }
 
+// Reads the blocks that the checkpoint counts, a chunk at a time. Each must name the expected run, shard, file and block number.
 static int read_blocks(io_file h, uint8_t *buf, const struct ckpt_head *head, producer_entry_fn fn, void *arg)
 {
     for (uint32_t i = 0; i < head->producer_blocks; i++) {

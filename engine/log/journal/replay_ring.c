@@ -1,8 +1,14 @@
-// What a start takes from a shard's cache ring (S20). See replay.h.
+// Recovers, at startup after a crash, the write.caching batches that only a shard's cache ring has (S20). The ring is a copy of each log's
+// latest batches in the page cache, among stale ones that were not overwritten yet. After the shard's journal has been read:
 //
-// The ring has each log's latest batches, among leftovers of earlier laps. A scan notes where those lie that may be needed: the ones
-// beyond the journal's end, and those of unconfirmed direct writes, which a kill may have cut short. The first kind become inline entries,
-// for as long as each continues its log. The second kind are read only if recovery finds their write torn.
+//   1. A scan notes where the batches lie that may be needed: those beyond the journal's end, and those of *unconfirmed direct* writes,
+//      which went straight to the segment and may have been interrupted by the kill.
+//   2. If there are any, the ring is synced, because recovery is about to rely on it.
+//   3. Batches beyond the journal's end are added to the replay as if the journal had them, for as long as each continues its log.
+//   4. Batches of direct writes are read only later, if recovery finds their write torn (replay_ring_batch).
+//
+// After a power failure parts of the ring may be missing; a log then ends before its first missing batch. Unreadable blocks cost their
+// batches and a warning. Any other failure to read or sync the ring fails the start. replay.h has the contract.
 #include "engine/log/journal/replay_private.h"
 
 #include "engine/base/canary.h"
@@ -20,9 +26,9 @@
 struct ring_replay {
     struct replay *r;
     struct ring_reader rd;
-    uint64_t first_generation;
-    uint64_t entries, noted;       // that verify, and that may be needed
-    uint64_t logs, batches, bytes; // that were added
+    uint64_t first_generation;     // of the oldest journal file that the checkpoint still needs
+    uint64_t entries, noted;       // ring entries that verify; those of them that may be needed
+    uint64_t logs, batches, bytes; // totals of what was added to the replay, for the log line
 };
 
 static struct ring_reader reader_of(const struct replay_source *from, uint32_t shard)
@@ -30,6 +36,7 @@ static struct ring_reader reader_of(const struct replay_source *from, uint32_t s
     return (struct ring_reader){.dir = from->dir, .life = from->life, .shard = shard};
 }
 
+// Returns where the log ends so far, by its checkpoint or its last replayed batch, whichever is further.
 static struct log_tail tail_of(const struct replay_log *l)
 {
     const struct ckpt_log *c = &l->log.ckpt;
@@ -39,7 +46,8 @@ static struct log_tail tail_of(const struct replay_log *l)
 }
 
 // ---- the scan -----------------------------------------------------------------------------------------------------------
-// A checkpoint flushes every log, so a batch from before it is durable or gone. That covers the resets in files that are not read.
+// Whether the entry dates from before the checkpoint, or from before a *reset* of its log: a truncation, deletion or move. A checkpoint
+// flushes every log, so an earlier batch is durable or gone. That also covers the resets in journal files that replay does not read.
 static bool is_void(const struct ring_replay *x, const struct replay_log *l, const struct ring_entry *e)
 {
     if (e->generation < x->first_generation && !SL_CANARY(RING_OLD_GENERATION))
@@ -53,7 +61,8 @@ static bool may_be_needed(const struct replay_log *l, int64_t base_offset)
     return base_offset >= tail_of(l).end || (base_offset >= confirmed && base_offset < l->direct_end);
 }
 
-// A log that the journal does not know has lost its first batch, and nothing behind that was acknowledged.
+// The scan's callback. It skips a log that the journal does not know: that log has lost its first batch, which never enters the ring, so
+// nothing after that batch was acknowledged.
 static int note_entry(void *arg, const struct ring_entry *e, uint32_t at)
 {
     struct ring_replay *x = arg;
@@ -78,7 +87,7 @@ static int read_item(struct ring_reader *rd, const struct ring_item *item, struc
     return ring_reader_get(rd, item->file, item->at, item->size, e);
 }
 
-// Calls `fn` with what the journal would have had: the head of the block (S5), and the batch.
+// Calls `fn` with the entries that the journal would have had: the bytes before the batch in its 4 KiB block (S5), and the batch.
 static int as_entries(const struct ring_entry *e, uint32_t shard, jentry_fn fn, void *arg)
 {
     const struct jgroup g = {.shard = shard};
@@ -100,13 +109,14 @@ static int as_entries(const struct ring_entry *e, uint32_t shard, jentry_fn fn, 
     return rc ? rc : fn(arg, &g, &batch, e->batch);
 }
 
+// Whether the batch begins exactly at the log's end. A gap in the offsets is normal after a power failure; a wrong position is logged.
 static bool continues(const struct replay_log *l, const struct ring_entry *e)
 {
     const struct log_tail tail = tail_of(l);
     SL_POINT_IF(e->previous_end != tail.end, "ring-has-gap");
     if (e->previous_end != tail.end)
         return SL_CANARY(RING_GAP_REPLAYED);
-    // Only the journal begins a segment.
+    // A segment's first batch never enters the ring, so position 0 is wrong too.
     if (e->segment_base == tail.segment && e->position == tail.position && e->position)
         return true;
     char id[SL_UUID_TEXT_LEN + 1];
@@ -118,6 +128,7 @@ static bool continues(const struct replay_log *l, const struct ring_entry *e)
     return false;
 }
 
+// Adds the log's noted batches to the replay in the order of their offsets, up to the first that does not continue the log.
 static int continue_log(struct ring_replay *x, struct replay_log *l)
 {
     uint64_t journalled = l->total;
@@ -191,15 +202,15 @@ int replay_ring_read(struct replay *r, const struct replay_source *from, uint32_
     return rc;
 }
 
-// ---- later --------------------------------------------------------------------------------------------------------------
+// ---- later reads --------------------------------------------------------------------------------------------------------
 int replay_ring_stream(struct replay *r, const struct replay_source *from, uint32_t shard, jentry_fn fn,
                        void *arg, char *err, size_t cap)
 {
     struct ring_reader rd = reader_of(from, shard);
     int rc = 0;
     for (struct replay_log *l = replay_logs(r); l && !rc; l = l->hh.next) {
-        if (l->shard != shard || !replay_is_wanted(l) ||
-            l->seen != l->due) // the last: the chain has ended early
+        // If `seen` is not `due`, this pass over the journal has ended early, and the caller fails.
+        if (l->shard != shard || !replay_is_wanted(l) || l->seen != l->due)
             continue;
         l->due = l->total;
         for (uint32_t i = 0; i < l->items_n && !rc; i++) {

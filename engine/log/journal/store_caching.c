@@ -1,7 +1,9 @@
-// A shard's caching flags (data format 7) name the logs of which a cluster node may acknowledge records that
-// are only in memory.
+// Writes and reads a shard's *caching flags* (data format 7). They name the logs for which a cluster node may acknowledge records that are
+// not on its disk yet (write.caching). After a crash the next start reads them, and reports that those replicas may lack records, so that
+// they are not elected ahead of complete ones. A missing file means no flags. A corrupt one gives -EBADMSG.
 //
-// <life8>-s<shard>.caching is replaced durably, and goes with the other files of its run. Little-endian:
+// The file <life8>-s<shard>.caching, where <life8> is the start of the id of the broker's run, is replaced durably as a whole. It is
+// removed with the other files of that run. Little-endian:
 //   0 u64 magic "SLUICEWC"; 8 u32 crc32c of everything after byte 12; 12 u32 count; then for each log: 16B topic id, i32 partition
 #include "engine/log/journal/store_private.h"
 
