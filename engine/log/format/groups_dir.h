@@ -1,5 +1,6 @@
-// The directory with a deleted topic's group offsets is called TOPIC-0.groupsNODE-ID-delete. While it is being filled it is called
-// __unfinished-0.savingID-delete, which no pattern for the topic or its groups matches. Pure; any thread.
+// When a topic is deleted, the committed offsets of its consumer groups are saved in a directory beside the partitions' directories. This
+// header has that directory's names. It is called TOPIC-0.groupsNODE-ID-delete, and while it is being filled
+// __unfinished-0.savingID-delete, which no pattern for the topic or its groups matches. No I/O; any thread.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_GROUPS_DIR_H
 #define SLUICE_ENGINE_LOG_FORMAT_GROUPS_DIR_H
 

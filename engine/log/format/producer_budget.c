@@ -1,4 +1,14 @@
-// See producer_budget.h.
+// Enforces the broker-wide limit on producer entries (sluice.producer.entries.max). A log has one entry for each idempotent or
+// transactional producer, in its *state* (struct producer_state). This file counts the entries of all logs in atomic counters, decides
+// whether a log may add one, and evicts entries in slices. The shards drive that (engine/shard/produce/producer_limit.c); only during
+// startup does the budget evict by itself. producer_budget.h has the rules for eviction.
+//
+//   - At 3/4 of the limit the budget is *near*: that is worth a warning, and an eviction goes on down to this level.
+//   - At 15/16 it is *tight*: idle entries are evicted.
+//   - From the limit on, large logs get no new producers. Small logs share a *reserve* of another eighth.
+//   - Above the limit it is *overfull*: entries that were loaded or replicated may also be evicted by their records' timestamps.
+//
+// Nothing here fails. A refusal is a result of false, on which the caller rejects or delays the batch.
 #include "engine/log/format/producer_budget.h"
 
 #include "engine/base/canary.h"
@@ -20,13 +30,15 @@ static uint64_t tight_from(uint64_t limit)
     return limit - limit / 16;
 }
 
-// Timestamps can be wrong, so a limit that is lowered does not let them decide.
+// Returns the limit in force, but at least the configured one. The limit in force can fall when other state needs the memory. That alone
+// must not cause evictions by timestamps, since those can be wrong.
 static uint64_t unlowered(const struct producer_budget *b)
 {
     uint64_t entries = b->limits.entries;
     return SL_MAX(entries, producer_budget_limit(b));
 }
 
+// Returns the number of entries from which the budget is overfull. That comes earlier while other state is short of memory.
 static uint64_t overfull_from(const struct producer_budget *b)
 {
     bool early = state_budget_is_crowded_by(b->state, STATE_PRODUCERS) || SL_CANARY(STAMPS_EVICT_EARLY);
@@ -58,7 +70,7 @@ void producer_budget_loaded(struct producer_budget *b, uint32_t now)
         list_entry(n, struct producer_state, loading)->inherited_at = now;
 }
 
-// A fall wraps around, and so subtracts.
+// If `to` is below `from`, the unsigned differences wrap around, so adding them subtracts.
 void producer_budget_count(struct producer_budget *b, uint64_t from, uint64_t to)
 {
     if (!b || from == to)
@@ -101,7 +113,7 @@ uint64_t producer_budget_limit(const struct producer_budget *b)
 
 bool producer_budget_is_near(const struct producer_budget *b)
 {
-    uint64_t used = b->used; // every batch asks, and mostly it is far below even the lowest limit
+    uint64_t used = b->used; // every batch calls this, so the first test is a cheap one for the usual case
     return used >= b->limits.entries / 16 && used >= near_from(producer_budget_limit(b));
 }
 
@@ -117,7 +129,7 @@ bool producer_budget_is_overfull(const struct producer_budget *b)
     return b->used >= overfull_from(b);
 }
 
-// The last 64th lasts until the other shards have made room too.
+// The demand is raised in the last 64th before the limit. That margin lasts until the other shards have made room too.
 void producer_budget_announce(struct producer_budget *b)
 {
     uint64_t limit = producer_budget_limit(b);
@@ -140,20 +152,23 @@ static uint64_t reserve_of(const struct producer_budget *b)
     return b->limits.entries / 8 + 1;
 }
 
+// Returns how many entries any log may have however full the budget is: an equal part of the reserve, and at least PRODUCER_FEW.
 static uint64_t small_share(const struct producer_budget *b)
 {
     uint64_t states = b->states;
     return SL_MAX(reserve_of(b) / SL_MAX(states, UINT64_C(1)), (uint64_t)PRODUCER_FEW);
 }
 
-// Half of the size of the log that the average entry is in. The largest log is above it, and so are logs that are filled evenly.
+// Returns the number of entries from which a log counts as large: half of the size of the log that the average entry is in. The largest log
+// is always above that, and so are logs that are filled evenly.
 static uint64_t large_from(const struct producer_budget *b)
 {
     uint64_t used = b->used;
     return b->squares / SL_MAX(used, UINT64_C(1)) / 2;
 }
 
-// For a log with `count` entries.
+// Whether a log with `count` entries may add one. Beyond `limit` only a log that is not large may, and that bar falls to 0 as the reserve
+// is used up.
 static bool fits(const struct producer_budget *b, uint64_t count, uint64_t limit)
 {
     uint64_t used = b->used, reserve = reserve_of(b);
@@ -162,12 +177,13 @@ static bool fits(const struct producer_budget *b, uint64_t count, uint64_t limit
     return used < limit + reserve && count * reserve < large_from(b) * (limit + reserve - used);
 }
 
-// The reserve has its own count, because small logs, other leaders and a falling limit can each take the use beyond the limit. Threads
-// that race may miscount it by an entry each.
+// Returning producers have a sixteenth above the limit. That has its own count, b->returned, because small logs, other leaders and a
+// falling limit can each take b->used beyond the limit. Threads that race may miscount by an entry each.
 bool producer_budget_admits(struct producer_budget *b, const struct producer_state *s,
                             enum producer_claim claim)
 {
-    if (claim == CLAIM_FOLLOWED) // what would end the open transactions may be queued behind this batch
+    // Entries with open transactions do not count here: the markers that would end them may be queued behind this batch.
+    if (claim == CLAIM_FOLLOWED)
         return fits(b, s->count - s->ongoing.count, b->limits.followed);
     uint64_t used = b->used, limit = producer_budget_limit(b);
     uint64_t beyond = used - SL_MIN(used, limit);
@@ -191,12 +207,14 @@ bool producer_budget_allows_copy(const struct producer_budget *b, size_t bytes)
 }
 
 // ---- eviction -----------------------------------------------------------------------------------------------------------------
-// After a marker with a new epoch an entry has no batch that could come again, so it counts as the oldest.
+// Returns the last offset of the entry's last batch, by which entries are ordered by age. After a marker with a new epoch an entry has no
+// batch that could be sent again, so it counts as the oldest (-1).
 static int64_t offset_of(const struct producer_entry *e)
 {
     return e->batch_count ? producer_entry_last_batch(e)->last_offset : -1;
 }
 
+// Estimates, from a sample, the offset up to which the oldest quarter of the entries without an open transaction reaches.
 static int64_t oldest_quarter(const struct producer_state *s)
 {
     int64_t offsets[SAMPLES];
@@ -213,6 +231,7 @@ static bool is_past(uint32_t seen, uint32_t now, uint32_t seconds)
     return seen < now && now - seen > seconds;
 }
 
+// Whether the eviction's rule can find anything in this log, so that a pass over it is worthwhile.
 static bool is_concerned(const struct producer_state *s, const struct producer_eviction *x)
 {
     if (x->rule == EVICT_IDLE)
@@ -223,9 +242,9 @@ static bool is_concerned(const struct producer_state *s, const struct producer_e
     return x->rule == EVICT_OLDEST || (x->wall_ms && !is_past(s->inherited_at, x->now, PRODUCER_IDLE_S));
 }
 
-// Batches arrive in the order of their offsets, so all behind a recent one are recent, whatever their timestamps say. A timestamp
-// far in the future says nothing.
-static void survey(const struct producer_entry *e, struct producer_eviction *x)
+// Lowers x->cutoff below the entry if that is recent. Batches arrive in the order of their offsets, so all batches after a recent one are
+// recent too, whatever their timestamps say. A timestamp far in the future does not count as recent.
+static void lower_cutoff(const struct producer_entry *e, struct producer_eviction *x)
 {
     bool recent = e->seen
                       ? !is_past(e->seen, x->now, PRODUCER_IDLE_S)
@@ -234,7 +253,9 @@ static void survey(const struct producer_entry *e, struct producer_eviction *x)
         x->cutoff = SL_MIN(x->cutoff, offset_of(e) - 1);
 }
 
-static bool goes(const struct producer_state *s, const struct producer_entry *e, struct producer_eviction *x)
+// Whether the entry is to be evicted. Under EVICT_IDLE it also tracks, in x->oldest, the oldest entry that stays.
+static bool should_evict(const struct producer_state *s, const struct producer_entry *e,
+                         struct producer_eviction *x)
 {
     if (e->txn_first_offset >= 0)
         return false;
@@ -248,7 +269,8 @@ static bool goes(const struct producer_state *s, const struct producer_entry *e,
     return false;
 }
 
-// Backwards, so that the entry that fills a gap has been looked at.
+// The rules that go by timestamps take two passes: EVICTION_SURVEYS only finds the cutoff, and EVICTION_REMOVES evicts. A pass goes
+// backwards, because a removal moves the last entry into the gap, and that entry has then been looked at already.
 bool producer_evict_slice(struct producer_state *s, struct producer_eviction *x)
 {
     if (x->phase == EVICTION_NEW) {
@@ -263,8 +285,8 @@ bool producer_evict_slice(struct producer_state *s, struct producer_eviction *x)
     for (uint32_t n = 0; x->below && n < PRODUCER_SLICE; n++) {
         const struct producer_entry *e = producer_state_at(s, --x->below);
         if (x->phase == EVICTION_SURVEYS) {
-            survey(e, x);
-        } else if (goes(s, e, x)) {
+            lower_cutoff(e, x);
+        } else if (should_evict(s, e, x)) {
             producer_table_remove(s, x->below);
             x->evicted++;
         }
@@ -290,7 +312,7 @@ void producer_state_prune(struct producer_state *s, const struct producer_state 
 }
 
 // ---- loading ------------------------------------------------------------------------------------------------------------------
-// Returns how many entries went until fewer than `goal` were left, or the rule found no more.
+// Evicts from all logs by `rule`, until fewer than `goal` entries are left or the rule finds no more. Returns how many it evicted.
 static uint64_t evict_loaded(struct producer_budget *b, enum producer_eviction_rule rule, uint64_t goal)
 {
     uint64_t was = b->used;
@@ -305,7 +327,8 @@ static uint64_t evict_loaded(struct producer_budget *b, enum producer_eviction_r
     return was - b->used;
 }
 
-// A search that finds nothing is repeated only when the use has grown by an eighth, so loading takes linear time.
+// During startup, evicts entries that are idle by their timestamps, and from limits.loaded on the oldest ones even if they are not idle. A
+// search that finds nothing is repeated only when the entries have grown by an eighth, so loading takes linear time.
 void producer_budget_make_room(struct producer_budget *b)
 {
     if (!b || !b->loading.on || b->used < b->loading.next)

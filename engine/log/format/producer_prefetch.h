@@ -1,5 +1,6 @@
-// Brings a producer's entry into the CPU's cache, in two stages with other work between them (engine/log/prefetch.h).
-// Neither changes anything, and the producer need not be known. The state's own thread only.
+// Brings a producer's entry into the CPU's cache before an append needs it (engine/log/prefetch.h). Call the first function for the hash
+// table's slot, do other work, and then call the second for the entry that the slot points to. Neither changes anything, and the producer
+// need not be known. The state's own thread only.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_PRODUCER_PREFETCH_H
 #define SLUICE_ENGINE_LOG_FORMAT_PRODUCER_PREFETCH_H
 

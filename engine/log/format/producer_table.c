@@ -1,6 +1,11 @@
-// This file stores a log's producer entries, finds them by id, and tracks which ones a checkpoint has saved. No call but the ones
-// that free everything takes time in proportion to the number of entries: they lie in pages, which never move, and a larger hash
-// table is filled a few entries at a time beside the one in use. A smaller one is filled at once, when few entries are left.
+// Stores a log's producer entries (producer_state.h), finds them by producer id, and tracks which ones a checkpoint has saved.
+//
+// The entries form a dense array, in pages of PRODUCER_PAGE; a removal moves the last entry into the gap. A few entries are searched
+// linearly, and more through a hash table. A log may have millions, so adding one normally takes constant time: full pages never move, and
+// a larger hash table is filled a few entries at a time beside the table in use. A smaller table is filled at once, when few entries are
+// left. A bitmap has a bit for each entry that is saved and has not changed since.
+//
+// Only producer_table_reserve and producer_state_track can fail, with -ENOMEM. An entry is added in reserved room, which cannot fail.
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,18 +18,19 @@
 
 enum {
     SCAN_MAX = 8,  // up to so many producers a scan is as fast as a table
-    FILL_STEP = 8, // entries that each reservation adds to the next table
-    SPARSE = 32,   // slots for each entry at which the table shrinks
+    FILL_STEP = 8, // entries that each producer_table_reserve copies to the next, larger table
+    SPARSE = 32,   // the table shrinks when it has more than so many slots for each entry
     WORD_BITS = 64,
 };
 
 // ---- the hash table: linear probing, with an entry's index + 1 in a slot, or 0 -----------------------------------------------------
+// Returns the slot at which the search for a producer begins.
 static uint32_t home_of(const struct producer_index *x, int64_t producer_id)
 {
     return (uint32_t)sl_hash_u64((uint64_t)producer_id) & x->mask;
 }
 
-// The first slot that holds `value`, from where the entry at `index` belongs.
+// Returns the first slot that holds `value`, searching from the home slot of the entry at `index`. With `value` 0 that is a free slot.
 static uint32_t probe(const struct producer_state *s, const struct producer_index *x, uint32_t index,
                       uint32_t value)
 {
@@ -34,6 +40,7 @@ static uint32_t probe(const struct producer_state *s, const struct producer_inde
     return at;
 }
 
+// Adds the first entry that the hash table `x` does not have yet.
 static void index_extend(const struct producer_state *s, struct producer_index *x)
 {
     x->slots[probe(s, x, x->count, 0)] = x->count + 1;
@@ -46,7 +53,7 @@ static void index_free(struct producer_index *x)
     *x = (struct producer_index){0};
 }
 
-// Later slots of the same run move up, so that no search ends at the gap.
+// Removes an entry from the hash table. Later slots of the same cluster move into the gap, so that no search ends there too early.
 static void index_erase(struct producer_state *s, uint32_t index)
 {
     struct producer_index *x = &s->index;
@@ -62,7 +69,8 @@ static void index_erase(struct producer_state *s, uint32_t index)
     x->count--;
 }
 
-// The next table is begun at half load. Removals discard it, so at three quarters it is completed at once.
+// Makes room in the hash table for one more entry. At half load it begins a table of twice the size, and switches to it when it has all
+// entries. Removals discard that next table, so at three quarters load it is completed at once.
 static int index_reserve(struct producer_state *s)
 {
     struct producer_index *next = &s->next_index;
@@ -111,7 +119,8 @@ void producer_state_prefetch_slot(const struct producer_state *s, int64_t produc
 void producer_state_prefetch_entry(const struct producer_state *s, int64_t producer_id)
 {
     const struct producer_index *x = &s->index;
-    // In a hash table this is only the first candidate, because comparing its id would wait for it. An empty slot gives UINT32_MAX.
+    // In a hash table this is only the first candidate, because comparing its id would wait for the memory.
+    // An empty slot gives UINT32_MAX.
     uint32_t index = x->slots ? x->slots[home_of(x, producer_id)] - 1 : producer_table_find(s, producer_id);
     if (index < s->count)
         prefetch_range(producer_state_at(s, index), sizeof(struct producer_entry));
@@ -190,7 +199,8 @@ struct producer_entry *producer_table_change(struct producer_state *s, int64_t p
     return producer_state_at(s, index);
 }
 
-// Otherwise each log that was once flooded would keep memory that the budget does not count. Without memory it stays as it is.
+// Returns memory after a removal. Otherwise each log that was once flooded with producers would keep memory that the limit on entries does
+// not count. If an allocation fails, the larger array or table stays.
 static void shrink(struct producer_state *s)
 {
     free_unused_pages(s);
@@ -210,7 +220,7 @@ static void shrink(struct producer_state *s)
         index_extend(s, &small);
     free(s->index.slots);
     s->index = small;
-    free(s->saved); // the next checkpoint saves these few again
+    free(s->saved); // the next checkpoint saves the few remaining entries again
     s->saved = NULL;
     s->saved_words = 0;
 }
@@ -253,6 +263,7 @@ void producer_table_free(struct producer_state *s)
 }
 
 // ---- what a checkpoint has saved --------------------------------------------------------------------------------------------------
+// Whether the bitmap s->saved refers to this copy on disk. Any other copy lacks all entries.
 static bool is_tracking(const struct producer_state *s, struct producer_copy copy)
 {
     return s->saved_in.owner == copy.owner && s->saved_in.number == copy.number;

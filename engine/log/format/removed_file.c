@@ -1,4 +1,6 @@
-// See removed_file.h.
+// Prints and parses sluice.removed, the text file that describes a deleted topic's partition while its directory is kept. removed_file.h
+// has the format. The lines have a fixed order, and the later groups of lines are optional, because older releases did not write them. A
+// malformed line, an unknown version or offsets out of order give -EBADMSG.
 #include "engine/log/format/removed_file.h"
 
 #include <errno.h>
@@ -21,6 +23,7 @@ size_t removed_file_print(const struct removed_file *f, char out[REMOVED_FILE_MA
     return (size_t)n;
 }
 
+// Reads `key`, a decimal number and a newline at *at, and advances *at. Returns false if the text differs or the number overflows.
 static bool take_line(const char **at, const char *end, const char *key, int64_t *value)
 {
     size_t n = strlen(key);

@@ -1,4 +1,8 @@
-// See reuse_marker.h.
+// A new segment can overwrite the file of a deleted one, whose old batches then follow the new ones, with valid CRCs. A small *marker* file
+// beside it has the newest old timestamp (reuse_marker.h). This file encodes and parses the marker, and finds the end of the new batches
+// for readers that do not know it: a batch is new if it has the next offset and a later timestamp than the marker (S19).
+//
+// If the marker is corrupt, only offsets are compared. A read error ends the search, and is returned.
 #include "engine/log/format/reuse_marker.h"
 
 #include "engine/base/bytes.h"
@@ -40,7 +44,8 @@ bool reuse_batch_is_new(const struct batch_info *b, int64_t next, int64_t old_ms
     return b->base_offset == next && (b->max_timestamp > old_ms || SL_CANARY(REUSE_TRUSTS_OFFSETS));
 }
 
-// 1: a new batch begins at `position`, and ends within the file; 0: none does; or -errno.
+// Reads the header at `position` into *b. Returns 1 if a new batch with base offset `next` begins there and ends within the file, 0 if none
+// does, or -errno.
 static int header_at(const struct reused_file *f, uint64_t position, int64_t next, struct batch_info *b)
 {
     uint8_t head[BATCH_HEADER_SIZE];
@@ -67,7 +72,7 @@ int64_t reused_file_end(const struct reused_file *f)
         rc = batch ? f->read(f->arg, batch, b.size, position) : -ENOMEM;
         position += b.size;
         next = batch_info_last_offset(&b) + 1;
-        // A running broker may have written the header since it was read.
+        // The size is compared again, because a running broker may have overwritten the header since it was read.
         if (!rc && batch_size(batch) == b.size && stored_crc_ok(batch))
             end = position;
         free(batch);

@@ -1,4 +1,7 @@
-// See scrub_file.h.
+// Encodes and decodes sluice.scrub, in which each shard saves how far its scrubber (the background check of segment files) has come.
+// scrub_file.h has the layout. After a restart with the same shards, each resumes from its own slot. Otherwise the partitions are divided
+// differently, and all shards resume from the slot that is furthest behind. If a needed slot is missing or corrupt, there is no position to
+// resume from.
 #include "engine/log/format/scrub_file.h"
 
 #include "engine/base/bytes.h"
@@ -28,6 +31,7 @@ void scrub_file_encode(const struct scrub_mark *m, uint8_t slot[SCRUB_SLOT])
     be32_store(slot, crc32c(0, slot + AT_VERSION, END - AT_VERSION));
 }
 
+// Decodes slot `number` of the `n` bytes at `p`. Returns false if it is missing, corrupt, of another version, or out of range.
 static bool decode(const uint8_t *p, size_t n, size_t number, uint32_t version, struct scrub_mark *m)
 {
     uint64_t fields[FIELDS];
@@ -45,6 +49,7 @@ static bool decode(const uint8_t *p, size_t n, size_t number, uint32_t version, 
            m->at.index[0].matched <= INT32_MAX && m->at.index[1].matched <= INT32_MAX;
 }
 
+// Whether the pass in `a` has not come as far as the pass in `b`.
 static bool is_behind(const struct scrub_mark *a, const struct scrub_mark *b)
 {
     return !a->complete &&

@@ -1,3 +1,6 @@
+// Encodes and decodes sluice.tier, a partition's local state of tiered storage. tier_file.h has the layout. The file has two slots that are
+// written in turn, and decoding takes the valid slot with the higher sequence number. So a torn write leaves the previous state. Decoding
+// fails if neither slot is valid, or if a newer release has written either.
 #include "engine/log/format/tier_file.h"
 
 #include "engine/base/bytes.h"
@@ -32,6 +35,7 @@ void tier_file_encode(const struct tier_file *f, uint8_t slot[TIER_FILE_SLOT])
     be32_store(slot + AT_CRC, crc32c(0, slot + AT_SEQUENCE, USED - AT_SEQUENCE));
 }
 
+// Decodes the slot at byte `at`. Returns 0, -EBADMSG, or -EPROTONOSUPPORT for an unknown version or flag.
 static int decode_slot(const uint8_t *file, size_t at, struct tier_file *out)
 {
     const uint8_t *p = file + at;

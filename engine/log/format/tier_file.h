@@ -1,4 +1,4 @@
-// A partition that is or was tiered has the file sluice.tier in its directory. It has two slots of
+// A partition that is or was tiered keeps its local state of tiered storage in the file sluice.tier. That has two slots of
 // TIER_FILE_SLOT bytes, which are overwritten in turn: a torn write leaves the other, and a full disk does
 // not stop retention. A slot, big-endian, with zeros behind it:
 //
@@ -21,20 +21,23 @@
 enum { TIER_FILE_SLOT = 4096, TIER_FILE_BYTES = 2 * TIER_FILE_SLOT };
 
 struct tier_file {
-    uint64_t sequence;
-    int64_t log_start;
-    // Names in the store with a higher one are not of this log's history (T13). In a cluster that holds only when `halted`.
-    // Otherwise it is the last epoch of records that marks may expire without further evidence (T22).
+    uint64_t sequence; // rises with each write, and selects the slot
+    int64_t log_start; // the log start offset, including records that are only in the remote store
+    // A leader epoch. Objects in the remote store with a higher epoch are not of this log's history, as after a restore from a backup
+    // (T13). In a cluster that holds only when `halted`. Otherwise this is the last epoch whose records a *mark*, which is the store's note
+    // of a log start, may expire without further evidence (T22).
     int32_t epoch;
-    bool remote; // the local start may lie above the log start. Until then, the higher of the two is both
-    bool halted;
-    bool gap_due; // it continues from the store, and the filler for the lost offsets is not durable yet (T11)
+    // The first local offset may lie above the log start. While this is false, the higher of the two counts as both.
+    bool remote;
+    bool halted; // such a foreign object was found, so nothing is uploaded or deleted
+    // The log was empty and continues from the remote store, and the filler batch that skips the lost offsets is not durable yet (T11).
+    bool gap_due;
 };
 
 SL_EXTERN_C_BEGIN
 
 void tier_file_encode(const struct tier_file *f, uint8_t slot[TIER_FILE_SLOT]);
-// Of the whole file. 0; -EBADMSG: no slot is sound; -EPROTONOSUPPORT: a newer version wrote one.
+// Decodes the `n` bytes of the whole file. Returns 0, -EBADMSG if no slot is valid, or -EPROTONOSUPPORT if a newer release wrote one.
 int tier_file_decode(const uint8_t *p, size_t n, struct tier_file *out);
 
 SL_EXTERN_C_END

@@ -1,3 +1,8 @@
+// Encodes and decodes the footer that follows the batches in each object of tiered storage, and looks up its *blocks*: the pieces of about
+// 1 MiB in which the batches are found and checked. tier_footer.h has the layout.
+//
+// Decoding checks the CRC, that the footer matches the object's name and size, and that the blocks ascend. A failed check gives -EBADMSG,
+// and an unknown version -EPROTONOSUPPORT. The result is then empty, and nothing has to be freed.
 #include "engine/log/format/tier_footer.h"
 
 #include "engine/base/bytes.h"
@@ -24,6 +29,7 @@ enum {
     BLOCK_SIZE = 24,
 };
 
+// Returns the bytes of the encoded footer, with `epochs` leader epochs.
 static uint64_t size_of(const struct tier_footer *f, uint32_t epochs)
 {
     return TIER_FOOTER_HEADER + (uint64_t)f->blocks_n * BLOCK_SIZE +
@@ -94,6 +100,7 @@ static int decode_blocks(const uint8_t *p, struct tier_footer *f)
     return f->bytes && !f->blocks_n ? -EBADMSG : 0;
 }
 
+// Whether the `n` bytes are an even number of NUL-terminated strings: keys and values.
 static bool are_pairs(const char *text, uint32_t n)
 {
     uint32_t ends = 0;
@@ -102,6 +109,7 @@ static bool are_pairs(const char *text, uint32_t n)
     return !n || (!text[n - 1] && ends % 2 == 0);
 }
 
+// Decodes all that follows the header, whose counts `f` has already. The caller frees `f` after an error.
 static int decode_arrays(const uint8_t *p, uint32_t epochs, struct tier_footer *f)
 {
     f->blocks = calloc(f->blocks_n + 1, sizeof(*f->blocks));

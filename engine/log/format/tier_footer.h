@@ -1,4 +1,5 @@
-// A tiered object has this footer after its batches. Big-endian:
+// In tiered storage, an object holds the batches with the offsets [BASE, END) of one partition, followed by this footer. The footer is
+// their index, and has the state that a replica needs to continue the log at END. Big-endian:
 //
 //    0  8  magic "SLUICETF"
 //    8  2  version, 1
@@ -36,39 +37,39 @@ enum {
 };
 
 struct tier_block {
-    int64_t offset, newest_ms;
-    uint32_t position, crc;
+    int64_t offset, newest_ms; // the block's first offset; its newest timestamp, or -1
+    uint32_t position, crc;    // bytes into the object; CRC-32C of the block's bytes
 };
 
-// Zeroed is empty. It owns its arrays, which are on malloc.
+// A decoded footer. All zeros is an empty one. It owns its arrays, which come from malloc.
 struct tier_footer {
-    int64_t base, end, log_start;
-    uint32_t bytes;
-    int32_t partitions;
+    int64_t base, end, log_start; // offsets: the object has [base, end); the log's start at the upload
+    uint32_t bytes;               // of the batches
+    int32_t partitions;           // of the topic
     struct tier_block *blocks;
     struct aborted_txn *aborted; // in the order of their markers
     uint32_t blocks_n, aborted_n;
-    struct epoch_cache epochs;
-    uint8_t *producers;
-    char *settings;
+    struct epoch_cache epochs; // leader epochs up to `end`
+    uint8_t *producers;        // the producer snapshot at `end`
+    char *settings;            // the topic's own settings, as NUL-terminated keys and values
     uint32_t producers_bytes, settings_bytes;
 };
 
 SL_EXTERN_C_BEGIN
 
-// Appends it. 0, -ENOMEM, or -EFBIG beyond TIER_FOOTER_MAX.
+// Appends the encoded footer to `out`. Returns 0, -ENOMEM, or -EFBIG if it exceeds TIER_FOOTER_MAX bytes.
 int tier_footer_encode(const struct tier_footer *f, struct sbuf *out);
-// `p` holds the o->footer_bytes behind the batches of `o`. 0; -EBADMSG: it is damaged, or that of another object; -EPROTONOSUPPORT: a
-// newer version wrote it; -ENOMEM. After an error `out` is empty.
+// `p` holds the o->footer_bytes after the batches of `o`. Returns 0; -EBADMSG if the footer is corrupt or belongs to another object;
+// -EPROTONOSUPPORT if a newer release wrote it; or -ENOMEM. After an error `out` is empty.
 int tier_footer_decode(const uint8_t *p, const struct tier_object *o, struct tier_footer *out);
 void tier_footer_free(struct tier_footer *f);
 
 // Where block `i` ends: as an offset, and as a position.
 int64_t tier_block_end(const struct tier_footer *f, uint32_t i);
 uint32_t tier_block_end_position(const struct tier_footer *f, uint32_t i);
-// The block of an offset in [BASE, END). The footer has blocks.
+// Returns the number of the block with `offset`, which is in [BASE, END). The footer must have blocks.
 uint32_t tier_block_for(const struct tier_footer *f, int64_t offset);
-// Whether `p` holds the bytes of block `i`.
+// Whether the bytes at `p` match the CRC of block `i`.
 bool tier_block_is_sound(const struct tier_footer *f, uint32_t i, const uint8_t *p);
 
 SL_EXTERN_C_END

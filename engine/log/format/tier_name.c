@@ -1,3 +1,6 @@
+// Prints and parses the keys of tiered storage in the remote store: those of objects, which hold records, and of *marks*, which record a
+// log start offset. tier_name.h has the formats. A parser reads the numbers without checks, prints the name again, and accepts it only if
+// both are equal. So any other key in the store is rejected.
 #include "engine/log/format/tier_name.h"
 
 #include "engine/log/format/tier_footer.h"
@@ -48,7 +51,8 @@ void tier_end_print(char out[TIER_NAME_MAX], int64_t end)
     snprintf(out, TIER_NAME_MAX, "%020" PRId64, end);
 }
 
-// Reads digits and the one character behind them. The parsers print what they have read and compare, so neither needs a check.
+// Reads digits and skips the one character after them. Returns 0 for a number above `max`. Neither the number nor that character needs a
+// check, because the parsers print what they have read and compare.
 static int64_t take_number(const char **at, int64_t max)
 {
     uint64_t v = 0;

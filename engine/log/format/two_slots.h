@@ -14,8 +14,8 @@ static inline size_t two_slots_position(uint64_t sequence, size_t slot_bytes)
     return (size_t)(sequence % 2) * slot_bytes;
 }
 
-// Returns the slot with the current state, 0 or 1, from the results of decoding both. A sequence number counts
-// only where its result is 0. -EBADMSG: neither is valid. -EPROTONOSUPPORT: a newer version wrote one.
+// Returns the slot with the current state, 0 or 1, from the results of decoding both. A slot's sequence number counts only if its result is
+// 0. Returns -EBADMSG if neither slot is valid, and -EPROTONOSUPPORT if a newer release wrote either.
 static inline int two_slots_current(int rc0, uint64_t sequence0, int rc1, uint64_t sequence1)
 {
     if (rc0 == -EPROTONOSUPPORT || rc1 == -EPROTONOSUPPORT)

@@ -1,4 +1,9 @@
-// See txn_walk.h.
+// Derives the entries of a transaction index (Kafka's .txnindex, the list of aborted transactions) from a log's batches, in order to check
+// or rebuild that index. txn_walk.h has the contract.
+//
+// A producer's first transactional batch puts it into the table `open`, and its commit or abort marker moves it to `idle`. An abort marker
+// yields an entry if the transaction has records. If the walk has not seen everything (it is not `exact`), the index's existing entry is
+// kept where it hides the same batches. The only failure is -ENOMEM.
 #include "engine/log/format/txn_walk.h"
 
 #include "engine/base/table.h"
@@ -11,9 +16,10 @@
 struct txn_producer {
     UT_hash_handle hh;
     int64_t id;
-    int64_t first;       // of its open transaction
-    int64_t last_marker; // -1: none was seen
-    bool has_records;    // compaction may leave an empty batch for its sequence number
+    int64_t first;       // first offset of its open transaction; -1: it has none
+    int64_t last_marker; // offset of its last marker; -1: none was seen
+    // The open transaction has records. Compaction may leave only an empty batch, for its sequence number.
+    bool has_records;
 };
 
 static struct txn_producer *find(struct txn_producer *table, int64_t id)
@@ -23,7 +29,7 @@ static struct txn_producer *find(struct txn_producer *table, int64_t id)
     return p;
 }
 
-// Takes the producer out of the idle ones, or makes it. NULL on lack of memory.
+// Removes the producer from w->idle, or allocates it if it is not there. Returns NULL without memory.
 static struct txn_producer *take_idle(struct txn_walk *w, int64_t id)
 {
     struct txn_producer *p = find(w->idle, id);
@@ -87,13 +93,15 @@ int64_t txn_walk_stable(const struct txn_walk *w)
     return stable;
 }
 
-// A last stable offset that is too low only makes a reader look at more entries.
+// Whether the index's entry `listed` hides exactly the batches of p's transaction that the walk has seen. Its last stable offset may be too
+// low, since that only makes a reader look at more entries.
 static bool hides_the_same(const struct txn_producer *p, const struct aborted_txn *listed, int64_t stable)
 {
     return listed->producer_id == p->id && listed->first_offset > p->last_marker &&
            (p->first < 0 || listed->first_offset <= p->first) && listed->last_stable_offset <= stable;
 }
 
+// Ends a producer's transaction at the marker just seen. Returns 1 if the index needs *entry, 0 if it needs none, or -ENOMEM.
 static int end_txn(struct txn_walk *w, int64_t id, bool aborts, const struct aborted_txn *listed,
                    struct aborted_txn *entry)
 {
@@ -121,6 +129,7 @@ int txn_walk_batch(struct txn_walk *w, const uint8_t *batch, const struct batch_
                    const struct aborted_txn *listed, struct aborted_txn *entry)
 {
     bool transactional = b->magic >= BATCH_MAGIC_V2 && batch_info_is_transactional(b) && b->producer_id >= 0;
+    // A gap in the offsets, a compacted batch or a filler (a placeholder for missing offsets) means that records may be gone.
     w->exact &=
         b->base_offset == w->next && b->record_count == b->last_offset_delta + 1 && !batch_info_is_filler(b);
     w->next = batch_info_last_offset(b) + 1;

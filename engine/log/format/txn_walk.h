@@ -1,8 +1,8 @@
-// The entries of a transaction index (txnindex.h) are derived from a log's batches, in their order.
+// A walk over a log's batches, in their order, derives the entries that its transaction index (txnindex.h, the list of aborted
+// transactions) must have. Call txn_walk_begin, then txn_walk_batch for each batch, then txn_walk_end. One owner thread.
 //
 // The batches do not always determine an entry: a transaction may have begun before the walk, and compaction keeps the entries of
-// transactions whose first batches it removes. Then the index's own entry stands if it hides exactly the batches that are left.
-// One owner thread.
+// transactions whose first batches it removes. Then the index's own entry is accepted if it hides exactly the batches that are left.
 #ifndef SLUICE_ENGINE_LOG_FORMAT_TXN_WALK_H
 #define SLUICE_ENGINE_LOG_FORMAT_TXN_WALK_H
 
@@ -10,21 +10,22 @@
 #include "engine/log/format/txnindex.h"
 
 struct txn_walk {
-    struct txn_producer *open, *idle; // hash tables by producer id
-    int64_t next;                     // the offset behind the batches so far
+    struct txn_producer *open, *idle; // producers with and without an open transaction, hashed by id
+    int64_t next;                     // the offset after the batches so far
     bool exact;                       // the batches so far determine every entry
 };
 
 SL_EXTERN_C_BEGIN
 
-// Begins at `offset`. `producers`: the state there; NULL: it is unknown. 0 or -ENOMEM; txn_walk_end follows in either case.
+// Begins at `offset`. `producers` is the producer state there, or NULL if that is unknown. Returns 0 or -ENOMEM; call txn_walk_end in
+// either case.
 int txn_walk_begin(struct txn_walk *w, int64_t offset, const struct producer_state *producers);
 void txn_walk_end(struct txn_walk *w);
 // Adds the open transactions of `producers`, the state at w->next. 0 or -ENOMEM.
 int txn_walk_learn(struct txn_walk *w, const struct producer_state *producers);
 
-// `batch`: the whole batch; only a control batch is read. `listed`: the index's entry with this batch as its marker, or NULL.
-// 1: the index must have *entry, which equals *listed if that is right. 0: it must have none here. -ENOMEM.
+// Takes the next batch; `batch` is read only if it is a control batch. `listed` is the index's entry that has this batch as its marker, or
+// NULL. Returns 1 if the index must have *entry, which equals *listed if that is right; 0 if it must have no entry here; or -ENOMEM.
 int txn_walk_batch(struct txn_walk *w, const uint8_t *batch, const struct batch_info *b,
                    const struct aborted_txn *listed, struct aborted_txn *entry);
 // The first offset of the oldest open transaction; w->next if there is none.
