@@ -1,21 +1,36 @@
-// The read cache's memory: its reserve, what it borrows and returns, and the queue of readers that wait for it. See cache.h.
+// Manages the memory of a shard's read cache, which holds records read from disk (cache.h; the entries are in cache.c).
+//
+//   - The cache has a *reserve* of its own, and takes *loans* beyond that from a *lender*, a count of bytes that all shards share. A timer
+//     returns loans when another shard needs its share, or when this cache is unused.
+//   - A new entry gets free memory, or else older entries are evicted for it.
+//   - For a batch that is too large for the cache, the pool grows for a while (growth.h).
+//   - A reader that finds no memory waits in a queue, with a *ticket*. When there is room, the memory is *promised* to that ticket, which
+//     means set aside, and the reader resumes. Followers and coordinators go first.
+//
+// A reader gives up if the queue has not moved for 0.3 s, after 2 s in all, or after three tries. Its fetch then gets no records from the
+// disk, and no error.
 #include "engine/log/segment/cache_private.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/time_units.h"
 #include "engine/log/segment/env.h"
 
-enum { EXTENTS_MIN = 32, EXTENTS_RESERVED = 16 };  // that fit the cache with all loans, and without any
-enum { RETURN_SLABS = 16, RETURN_ENTRIES = 4096 }; // at most, in one turn
-enum { REUSE_ENTRIES = 16 };                       // at most, for one new entry
-enum { TRIES_MAX = 3 }; // of a ticket: promised memory may be lost to another shard's loan
+// The extent size is halved until so many extents fit the cache with all loans, and so many fit its reserve.
+enum { EXTENTS_MIN = 32, EXTENTS_RESERVED = 16 };
+// The most slabs that one check of the loan returns, and the most steps that it takes for that.
+enum { RETURN_SLABS = 16, RETURN_ENTRIES = 4096 };
+// The most entries that are evicted for one new entry in order to avoid a page fault.
+enum { REUSE_ENTRIES = 16 };
+// How often a ticket may queue. It may need several tries, because another shard can borrow the promised memory first.
+enum { TRIES_MAX = 3 };
 
 static const uint64_t LOAN_CHECK_NS = 100 * MS;
-// A cache that was not used for so long returns its loan when another needs it, and when none does.
+// A cache returns its loan after IDLE_NS without use if another cache needs the memory, and after UNUSED_NS in any case.
 static const uint64_t IDLE_NS = 1000 * MS, UNUSED_NS = 30000 * MS;
-// A reader gives up when the queue has not moved for so long, and in any case.
+// A waiting reader gives up when the queue has not moved for STALL_NS, and after WAIT_MAX_NS in any case.
 static const uint64_t STALL_NS = 300 * MS, WAIT_MAX_NS = 2000 * MS;
-// The queue is served at each release. But a returned loan, or a release that was sent lazily, does not wake this reactor.
+// The queue is served at each release of memory. It is also polled, because this reactor is not woken when another shard returns a loan, or
+// by a release that was sent lazily.
 static const uint64_t QUEUE_CHECK_NS = 10 * MS;
 
 static uint64_t now_of(const struct cache *c)
@@ -24,6 +39,7 @@ static uint64_t now_of(const struct cache *c)
 }
 
 // ---- loans --------------------------------------------------------------------------------------------------------------
+// Recomputes c->reserve, c->limit (with all that could be borrowed now) and c->fair_limit (with an equal share of the lender).
 static void update_limits(struct cache *c)
 {
     const struct lender *l = c->cfg.lender;
@@ -42,6 +58,7 @@ static void update_limits(struct cache *c)
     c->fair_limit += SL_ALIGN_DOWN(SL_MIN(lender_share(l), addresses), BUF_POOL_SLAB);
 }
 
+// Records that the cache is in use, so that it counts for the lender's division, and arms the check of its loan.
 static void note_use(struct cache *c)
 {
     if (!c->cfg.lender || c->stopping)
@@ -54,7 +71,8 @@ static void note_use(struct cache *c)
     update_limits(c);
 }
 
-// A refusal stands until the cache has its share or is idle. Else the others would take back at once what they returned.
+// Returns what to report to the lender. LENDER_REFUSED, which makes the other caches return their excess, stands until this cache has its
+// share or is idle. Otherwise the others would at once borrow again what they returned.
 static enum lender_need need_of(const struct cache *c)
 {
     if (now_of(c) - c->used_at >= IDLE_NS && list_empty(&c->waiting))
@@ -65,7 +83,8 @@ static enum lender_need need_of(const struct cache *c)
     return wants && c->limit < c->fair_limit ? LENDER_REFUSED : c->claim.need;
 }
 
-// Only whole slabs go back, so more may have to be evicted than is returned. A busy cache spends no read-ahead on that.
+// Evicts entries and frees slabs, to reduce the loan towards `keep` bytes. Only whole slabs go back, so more may have to be evicted than is
+// returned. A busy cache evicts no read-ahead for that, unless it holds more than it may keep.
 static void return_loan(struct cache *c, uint64_t keep)
 {
     uint64_t returned = 0, due = SL_MIN(c->borrowed - keep, RETURN_SLABS * BUF_POOL_SLAB);
@@ -88,7 +107,7 @@ static void check_loan(struct timer *t)
     update_limits(c);
     lender_set_need(c->cfg.lender, &c->claim, need_of(c));
     uint64_t keep = lender_allowance(c->cfg.lender, &c->claim);
-    if (now_of(c) - c->used_at >= UNUSED_NS) // nobody waits for it, so as slowly as pools do
+    if (now_of(c) - c->used_at >= UNUSED_NS) // nobody waits for the memory, so one slab at a time
         keep = SL_MIN(keep, c->borrowed - SL_MIN(c->borrowed, BUF_POOL_SLAB));
     if (c->borrowed > keep && !SL_CANARY(CACHE_KEEPS_LOAN))
         return_loan(c, keep);
@@ -97,6 +116,7 @@ static void check_loan(struct timer *t)
         timer_set(c->env->r, t, now_of(c) + LOAN_CHECK_NS);
 }
 
+// Whether the pool has no memory ready, while the helper thread is still faulting more in.
 static bool awaits_prefault(struct cache *c)
 {
     struct buf_pool_stats pool;
@@ -109,9 +129,10 @@ static bool awaits_prefault(struct cache *c)
 uint8_t *cache_memory_take(struct cache *c, uint32_t bytes, enum cache_class last)
 {
     note_use(c);
-    // What one group has read stays for the others, unless the reactor would have to fault in new memory for that.
+    // What one consumer group has read stays for the others, unless the reactor would have to fault in new memory for that.
     for (int i = 0; i < REUSE_ENTRIES && c->evictable[CACHE_ONCE] > c->reserve / 2 && awaits_prefault(c); i++)
         (void)cache_evict(c, CACHE_ONCE);
+    // While the machine is short of memory, reuse the memory of old entries instead of borrowing more.
     while (c->held + bytes > c->reserve + c->borrowed && !buf_pool_may_grow(c->cfg.pool) &&
            c->limit > c->reserve && cache_evict_used(c))
         continue;
@@ -124,7 +145,7 @@ uint8_t *cache_memory_take(struct cache *c, uint32_t bytes, enum cache_class las
 }
 
 // ---- large batches ------------------------------------------------------------------------------------------------------
-// The pool is a quarter larger than the reserve that it has grown for, because its free pieces may be too small.
+// The pool grows to a quarter more than the batch needs, because some of its free pieces may be too small to use.
 bool cache_allow(struct cache *c, uint32_t bytes)
 {
     uint64_t need = (uint64_t)bytes + 4 * (uint64_t)c->cfg.extent_bytes;
@@ -137,7 +158,7 @@ bool cache_allow(struct cache *c, uint32_t bytes)
     if (pool <= c->growth.base)
         c->own = need;
     else
-        (void)growth_admit(&c->growth, pool - c->growth.base, false); // without it cache_admit refuses
+        (void)growth_admit(&c->growth, pool - c->growth.base, false); // until it grows, cache_admit refuses
     update_limits(c);
     return true;
 }
@@ -154,7 +175,7 @@ static bool evict_for_growth(struct growth *g)
     return cache_evict(SL_CONTAINER_OF(g, struct cache, growth), CACHE_KEPT);
 }
 
-// What the pool borrows as it shrinks is returned like any loan.
+// Runs before the pool shrinks. What the pool borrows as it shrinks has to be returned like any loan, so this arms the check.
 static bool watch_loan(struct growth *g)
 {
     note_use(SL_CONTAINER_OF(g, struct cache, growth));
@@ -173,7 +194,8 @@ uint64_t cache_room(struct cache *c)
     return c->limit - SL_MIN(taken, c->limit);
 }
 
-// Consumers leave a little for followers, and for readers that pass the queue.
+// Whether `need` bytes are available. With `leaves_some`, as for consumers, up to an eighth of the cache must remain for followers and for
+// readers that pass the queue.
 static bool fits(struct cache *c, uint64_t need, bool leaves_some)
 {
     uint64_t room = cache_room(c);
@@ -195,7 +217,7 @@ bool cache_admit(struct cache *c, struct cache_ticket *t, uint32_t batch_bytes)
     bool promised = t->promised_by == c;
     note_use(c);
     cache_ticket_end(t);
-    t->need = (uint64_t)batch_bytes + 2 * (uint64_t)c->cfg.extent_bytes; // it shares an entry at each end
+    t->need = (uint64_t)batch_bytes + 2 * (uint64_t)c->cfg.extent_bytes; // plus a partial entry at each end
     if (promised || t->rank == CACHE_GOES_FIRST)
         return fits(c, t->need, false);
     if (list_empty(&c->waiting))
@@ -212,6 +234,8 @@ static bool gives_up(const struct cache *c, const struct cache_ticket *t)
     return c->stopping || now - t->since >= WAIT_MAX_NS || now - SL_MAX(t->since, c->moved_at) >= STALL_NS;
 }
 
+// Resumes waiting readers in their order, each with a promise of memory, or without one if it gives up. Stops at the first that has to wait
+// on.
 static void serve_queue(struct timer *timer)
 {
     struct cache *c = SL_CONTAINER_OF(timer, struct cache, queue_check);
@@ -242,7 +266,7 @@ void cache_memory_released(struct cache *c)
 
 static bool goes_first(const struct cache_ticket *t)
 {
-    return t->rank == CACHE_GOES_FIRST || t->tries > 1; // the latter has had its turn
+    return t->rank == CACHE_GOES_FIRST || t->tries > 1; // a reader that tries again has queued already
 }
 
 bool cache_enqueue(struct cache *c, struct cache_ticket *t)
@@ -254,7 +278,7 @@ bool cache_enqueue(struct cache *c, struct cache_ticket *t)
         t->since = now_of(c);
         reactor_count(c->env->r, METRIC_COLD_WAITS, 1);
     }
-    t->need = SL_MAX(t->need, (uint64_t)c->cfg.extent_bytes); // it may not have got as far as a batch header
+    t->need = SL_MAX(t->need, (uint64_t)c->cfg.extent_bytes); // the reader may not know its batch's size yet
     struct list_node *before = goes_first(t) ? c->waiting.next : &c->waiting;
     while (before != &c->waiting && goes_first(list_entry(before, struct cache_ticket, node)))
         before = before->next;

@@ -1,4 +1,13 @@
-// See growth.h.
+// Lets a shard's memory pool grow for a batch that is too large for it, out of one budget for all shards. growth.h has the rules.
+//
+//   1. growth_admit takes the bytes from the budget and raises the pool's limit. If the budget has no room, the pool joins a queue, which a
+//      timer polls, and the batch waits.
+//   2. The pool's *turn* lasts while it is GROWTH_OPEN. It ends after 10 s without a large batch, or soon if another pool waits.
+//   3. In GROWTH_CLOSING the batches that were admitted finish.
+//   4. In GROWTH_SHRINKING the pool's owner evicts buffers, and the bytes go back to the budget.
+//
+// If the queue has not moved for 5 s, as when a disk hangs, its first pool exceeds the budget, with a warning. A pool whose directory
+// fails, or whose shard stops, leaves the budget at once.
 #include "engine/log/segment/growth.h"
 
 #include "engine/base/allocator.h"
@@ -6,12 +15,15 @@
 #include "engine/base/time_units.h"
 #include "engine/log/segment/env.h"
 
-enum { ALMOST_ALONE_PART = 8 }; // of the budget, for the others
-enum { EVICTIONS = 4096 };      // at most, in one turn of the reactor
+// A pool may exceed the budget if all other pools together have at most this fraction (an eighth) of it.
+enum { ALMOST_ALONE_PART = 8 };
+// The most buffers that one run of the timer evicts.
+enum { EVICTIONS = 4096 };
 
-// Other reactors send no notice.
+// The timer's interval. A pool has to poll, because other reactors do not notify it.
 static const uint64_t CHECK_NS = 10 * MS;
-// While others wait, a turn lasts so long, or the second time if its batch has not come: a consumer may have to fetch again.
+// While others wait, a turn lasts for TURN_NS. It lasts for UNUSED_TURN_NS if its batch has not come yet, since a consumer may have to
+// fetch again.
 static const uint64_t TURN_NS = 50 * MS, UNUSED_TURN_NS = SECOND;
 static const uint64_t IDLE_NS = 10 * SECOND;
 
@@ -27,7 +39,7 @@ void growth_budget_init(struct growth_budget *b, uint64_t limit)
     list_init(&b->queue);
 }
 
-// Holds the lock.
+// The caller holds the budget's lock.
 static void leave_queue(struct growth *g)
 {
     if (!list_linked(&g->node))
@@ -36,7 +48,7 @@ static void leave_queue(struct growth *g)
     __atomic_sub_fetch(&g->budget->waiting, 1, __ATOMIC_RELAXED);
 }
 
-// Joins the queue, and leaves it with g->wanted bytes if it is this pool's turn.
+// Joins the queue. If this pool is the first and may grow, it leaves the queue with g->wanted bytes of the budget, and true is returned.
 static bool take_turn(struct growth *g)
 {
     struct growth_budget *b = g->budget;
@@ -69,7 +81,7 @@ static bool take_turn(struct growth *g)
     return takes;
 }
 
-// It keeps `bytes`, and its place in the queue if it still wants more.
+// Returns all but `bytes` to the budget. The pool keeps its place in the queue if it still wants more.
 static void give_back(struct growth *g, uint64_t bytes)
 {
     struct growth_budget *b = g->budget;
@@ -101,6 +113,7 @@ static bool grow(struct growth *g)
     return true;
 }
 
+// Lowers the pool's limit towards g->base, as far as its owner can evict buffers now, and returns the difference to the budget.
 static void shrink(struct growth *g)
 {
     uint64_t limit = buf_pool_lower(g->pool, g->base);
@@ -108,11 +121,11 @@ static void shrink(struct growth *g)
         limit = buf_pool_lower(g->pool, g->base);
     if (limit - g->base >= g->bytes)
         return;
-    allocator_purge(); // the journal has had a copy of the batch
+    allocator_purge(); // the allocator may still have the memory of the journal's copy of the batch
     give_back(g, limit - g->base);
 }
 
-// A pool that waits for more gives back what it has too, or two could wait for each other.
+// A pool that waits for more counts as a waiter itself, and so gives back what it has. Otherwise two pools could wait for each other.
 static bool turn_is_over(const struct growth *g)
 {
     uint64_t now = now_of(g);
@@ -127,7 +140,8 @@ static void arm(struct growth *g)
         timer_set(g->env->r, &g->check, now_of(g) + CHECK_NS);
 }
 
-// What a failed directory has not written back stays in memory, and the others cannot wait for that.
+// The timer: tries to grow, and advances the state. A failed directory leaves the budget without shrinking, because what it has not written
+// back stays in memory, and the other pools cannot wait for that.
 static void check(struct timer *t)
 {
     struct growth *g = SL_CONTAINER_OF(t, struct growth, check);
@@ -155,7 +169,8 @@ bool growth_admit(struct growth *g, uint64_t bytes, bool again)
     bytes = SL_MIN(SL_ALIGN_UP(bytes, (uint64_t)BUF_POOL_SLAB), g->most);
     bool admits = bytes <= (again && g->state == GROWTH_CLOSING ? g->bytes : growth_usable(g));
     if (!admits) {
-        bool waited = g->wanted > 0; // then others may wait for owner->changed
+        // A pool that waits already grows only from its timer, because earlier batches may wait for owner->changed.
+        bool waited = g->wanted > 0;
         g->wanted = SL_MAX(g->wanted, bytes);
         admits = !waited && grow(g);
         arm(g);

@@ -1,4 +1,11 @@
-// This file keeps chunks of index files in a bounded cache, and searches them. See index_table.h.
+// Keeps parts of offset and time index files in a shard's bounded cache, and searches them. index_table.h has the contract.
+//
+// A table has a sorted array of *chunks*, each with consecutive entries in the file's format. Appends fill small chunks, which stay until
+// they are written. Written chunks are evicted, least recently used first. A search narrows its range in the cached chunks, and then reads
+// the file: first where interpolation expects the entry, then by bisection. What it reads becomes new chunks.
+//
+// Entries from a file must *rise*: each value is above the previous one, and so is each offset (a time index may repeat one). When a file
+// is opened, the table ends before the first entry that does not. A search returns -EBADMSG for it, and the caller rebuilds the index.
 #include "engine/log/segment/index_table.h"
 
 #include "engine/base/bytes.h"
@@ -12,19 +19,19 @@
 
 // Numbers of entries.
 enum {
-    APPEND_LEAST = 4, // of a chunk that appends fill: small, because each partition has one
-    APPEND_MOST = 64,
-    READ_MOST = 512,   // of a chunk that a search reads
-    TAIL = 32,         // that are checked when a file is opened
-    TRANSFER = 1 << 13 // of one sequential read or write
+    APPEND_LEAST = 4,  // the first chunk that appends fill: small, because each partition has one
+    APPEND_MOST = 64,  // later chunks grow to this size
+    READ_MOST = 512,   // the most that a search reads at a time
+    TAIL = 32,         // so many last entries are checked when a file is opened
+    TRANSFER = 1 << 13 // the size of one sequential read or write
 };
 enum { CHUNK_OVERHEAD = 32 }; // bytes: the allocator's header, and the table's pointers
 
 struct index_chunk {
-    struct list_node lru;
+    struct list_node lru; // on index_cache.lru while all of its entries are written
     struct index_table *table;
-    uint32_t first; // the number of its first entry
-    uint16_t n, cap;
+    uint32_t first;    // the number of its first entry
+    uint16_t n, cap;   // entries that it has, and has room for
     uint8_t entries[]; // as in the file
 };
 
@@ -34,6 +41,7 @@ size_t index_table_bytes(const struct index_table *t, uint32_t entries)
     return (size_t)entries * (t->kind == INDEX_OF_TIMES ? TIME_INDEX_ENTRY_SIZE : OFFSET_INDEX_ENTRY_SIZE);
 }
 
+// Returns the entry that stands for "none", and that every valid first entry rises above.
 static struct index_entry no_entry(const struct index_table *t)
 {
     return (struct index_entry){.value = t->kind == INDEX_OF_TIMES ? -1 : 0};
@@ -64,7 +72,8 @@ static bool rises(const struct index_table *t, struct index_entry before, struct
     return e.value > before.value && (e.offset > before.offset || same_offset) && e.offset <= INT32_MAX;
 }
 
-// Reads `n` entries from number `first` on. Returns how many of them rise from *last, which becomes the last of those; or -errno.
+// Reads `n` entries from number `first` on into `buf`. Returns how many of them rise from *last without exceeding `max_value`, or -errno.
+// *last becomes the last such entry.
 static int read_rising(const struct index_table *t, io_file f, uint8_t *buf, uint32_t first, uint32_t n,
                        int64_t max_value, struct index_entry *last)
 {
@@ -108,6 +117,7 @@ static void set_evictable(struct index_chunk *k, bool evictable)
     }
 }
 
+// Makes the chunk the most recently used one. It is evictable only if all of its entries are written.
 static void chunk_touch(struct index_chunk *k)
 {
     set_evictable(k, k->first + k->n <= k->table->written);
@@ -127,7 +137,7 @@ static void cache_remove(struct index_chunk *k)
     reactor_count(k->table->cache->r, METRIC_INDEX_CACHE_BYTES, -chunk_cost(k));
 }
 
-// The place of the chunk that has this entry, or else of the next one.
+// Returns the index in t->chunks of the chunk that has entry `number`, or else of the next chunk.
 static uint32_t place_of(const struct index_table *t, uint32_t number)
 {
     return SL_LOWER_BOUND(uint32_t, i, t->chunks_n, t->chunks[i]->first + t->chunks[i]->n <= number);
@@ -151,6 +161,7 @@ static void evict(struct index_chunk *k)
     }
 }
 
+// Evicts down to the limit, but leaves half of the limit to written chunks, however many unwritten ones there are.
 static void cache_trim(struct index_cache *c)
 {
     while (c->bytes > c->limit && c->evictable > c->limit / 2)
@@ -280,7 +291,7 @@ bool index_table_peek(const struct index_table *t, struct index_search *q)
     q->found = no_entry(t);
     q->count = 0;
     uint32_t next = t->chunks_n;
-    if (next && !chunk_matches(q, t->chunks[next - 1])) // most readers are in the last one
+    if (next && !chunk_matches(q, t->chunks[next - 1])) // most searches end in the last chunk
         next = SL_LOWER_BOUND(uint32_t, i, next - 1, chunk_matches(q, t->chunks[i]));
     if (next < t->chunks_n)
         q->end = t->chunks[next]->first;
@@ -292,7 +303,7 @@ bool index_table_peek(const struct index_table *t, struct index_search *q)
     return q->count == q->end;
 }
 
-// The number that the entry would have if the keys rose evenly from the one found so far to the last.
+// Estimates the number of the wanted entry, assuming that the keys rise evenly from the entry found so far to the last one.
 static uint32_t interpolate(const struct index_table *t, const struct index_search *q)
 {
     double low = (double)key_of(q, q->found, q->count), high = (double)key_of(q, t->last, t->count);
@@ -300,8 +311,8 @@ static uint32_t interpolate(const struct index_table *t, const struct index_sear
     return q->count + (uint32_t)(SL_MIN(SL_MAX(part, 0.0), 1.0) * (t->count - q->count));
 }
 
-// The first read is a guess, which is right for a reader that has just left a chunk or is near the end. A small cache gets
-// small chunks.
+// The first read is a guess, which is right for a reader that has just left a chunk or is near the end. A small cache gets small chunks.
+// Without memory for a chunk the search goes on uncached.
 int index_table_search(struct index_table *t, io_file f, struct index_search *q)
 {
     uint8_t buf[READ_MOST * TIME_INDEX_ENTRY_SIZE];
@@ -323,7 +334,7 @@ int index_table_search(struct index_table *t, io_file f, struct index_search *q)
 }
 
 // ---- files --------------------------------------------------------------------------------------------------------------------
-// Takes the entries before `first` on trust.
+// Sets t->count and t->last by reading the entries from number `first` on, as far as they rise. It trusts those before `first`.
 static int open_from(struct index_table *t, io_file f, uint32_t first, uint32_t count, int64_t max_value)
 {
     uint8_t *buf = malloc(index_table_bytes(t, SL_MIN(count - first, (uint32_t)TRANSFER)));

@@ -1,4 +1,15 @@
-// This file loads, rebuilds, searches and writes the indexes of a segment. See indexes.h.
+// Loads, extends, searches, rebuilds and writes the offset index and the time index of a segment (Kafka's .index and .timeindex). indexes.h
+// has the invariants, and index_table.h the cache that holds their entries.
+//
+//   - An append adds entries in memory. They are written at a checkpoint, when the segment is sealed, or when unwritten entries *crowd* the
+//     cache by taking more than half of it.
+//   - The first use of an existing segment loads its indexes: it checks the files' last entries, and then *walks* the headers of the
+//     batches after them to add what is missing. A rebuild is the same walk from position 0.
+//   - A search looks in memory, and then in the file.
+//
+// Indexes are only hints (S10), so a missing or corrupt file is rebuilt from the batches. A shortage of memory, space or descriptors is
+// returned instead. If the walk meets a corrupt batch, the segment is reported for repair; enum build_mode says what becomes of the
+// indexes. A *finished* segment is one that is sealed, completely written and synced.
 #include "engine/log/segment/segment.h"
 
 #include "engine/base/canary.h"
@@ -10,8 +21,8 @@
 #include <errno.h>
 #include <stdlib.h>
 
-// Numbers of unwritten entries. A checkpoint leaves fewer than FEW: after a crash their batches are soon read, and thousands of
-// logs' files are not opened for a few entries each. MANY are worth a write between checkpoints.
+// Numbers of unwritten entries. A checkpoint does not write fewer than FEW: after a crash they are quickly found again in the batches, and
+// so the files of thousands of logs are not opened for a few entries each. MANY are worth a write between checkpoints.
 enum { FEW = 64, MANY = 512 };
 
 static struct index_cache *cache_of(const struct segment *s)
@@ -19,6 +30,7 @@ static struct index_cache *cache_of(const struct segment *s)
     return &s->log->env->indexes;
 }
 
+// Returns MANY, or less for a small cache.
 static uint32_t many(const struct segment *s)
 {
     return (uint32_t)SL_MIN(cache_of(s)->limit / 256 + 2, (uint64_t)MANY);
@@ -45,6 +57,8 @@ static uint32_t unwritten(const struct index_pair *p)
     return p->of[INDEX_OF_OFFSETS].count - p->of[INDEX_OF_OFFSETS].written;
 }
 
+// Whether `entries` more fit in segment.index.bytes. A *stretched* segment, which grows beyond its log's settings because the broker has
+// too many segments, may have at least Kafka's default.
 static bool has_room(const struct segment *s, const struct index_table *t, uint32_t entries)
 {
     enum { STRETCHED_BYTES = 10 << 20 }; // Kafka's default
@@ -52,7 +66,8 @@ static bool has_room(const struct segment *s, const struct index_table *t, uint3
            SL_MAX(s->log->cfg.segment_index_bytes, s->stretched ? (uint32_t)STRETCHED_BYTES : 0);
 }
 
-// Kafka's rule. The time index keeps its last place for the entry that seals it.
+// Indexes the batch at `pos` by Kafka's rule: an entry after every index.interval.bytes. `newest` is the largest timestamp so far, with its
+// offset. The time index keeps its last place free for the entry that seals it. Without memory, a later batch gets the entry.
 static void pair_add(struct index_pair *p, const struct segment *s, uint32_t pos, const struct batch_info *b,
                      struct index_entry newest)
 {
@@ -112,7 +127,8 @@ bool segment_index_wants_write(const struct segment *s)
 }
 
 // ---- reading the files ----------------------------------------------------------------------------------------------------------
-// The readers of a segment that has left its log find its files in the trash: their old names may be a compacted segment's.
+// A segment that has left its log has its files in the trash (trash.h), under other names. Its old names may belong to a compacted segment
+// by now.
 static void path_of(const struct segment *s, enum index_kind kind, char path[SL_PATH_BYTES])
 {
     enum segment_file which = kind == INDEX_OF_TIMES ? SEG_TIMEINDEX : SEG_INDEX;
@@ -122,7 +138,7 @@ static void path_of(const struct segment *s, enum index_kind kind, char path[SL_
         segment_path(s, which, path, SL_PATH_BYTES);
 }
 
-// `st` may be NULL.
+// Opens an index file, and starts over if the segment went to the trash meanwhile. Returns the file or -errno. `st` may be NULL.
 static io_file open_to_read(const struct segment *s, enum index_kind kind, struct io_stat *st)
 {
     for (;;) {
@@ -151,15 +167,18 @@ static int search_table(const struct segment *s, struct index_table *t, struct i
 }
 
 // ---- loading and rebuilding -----------------------------------------------------------------------------------------------------
-// At a damaged batch the first two end the indexes. The others fail, and keep the old ones, which lead past it.
+// Why indexes are built. In their order: to load them, because a file is missing or corrupt, because an entry was wrong, and the same in
+// the background. At a corrupt batch the first two end the indexes there, except during recovery. The other two fail and keep the old
+// indexes, which lead past that batch.
 enum build_mode { BUILD_FROM_FILES, BUILD_FOR_FILES, BUILD_ANEW, BUILD_ANEW_YIELDING };
 
+// A load or rebuild under way.
 struct build {
-    bool partial; // it has stopped at a damaged batch
+    bool partial; // the walk has stopped at a corrupt batch
     struct segment *s;
     enum build_mode mode;
-    struct index_pair tables;
-    struct segment_scan scan;
+    struct index_pair tables; // the new indexes; they replace the segment's only on success
+    struct segment_scan scan; // reads the batch headers
 };
 
 // Returns 1 if the table has the whole file, 0 if it has less, or the -errno of a shortage. An unreadable file has no entries.
@@ -179,8 +198,8 @@ static int open_table(struct build *b, enum index_kind kind)
     return io_is_shortage(rc) ? rc : !rc && st.size == index_table_bytes(t, t->count);
 }
 
-// If the time index lacks its end, a batch after its last entry is newer. Then the offset index is cut back to that entry, and the
-// walk finds both anew. Sound files stay as they are.
+// Checks whether the time index lacks its end, which shows in a batch after its last entry that is newer. If so, the offset index is
+// truncated to that entry, and the walk finds the rest of both anew. Valid files stay as they are.
 static int check_times(struct build *b)
 {
     struct index_table *offsets = &b->tables.of[INDEX_OF_OFFSETS];
@@ -202,7 +221,7 @@ static int check_times(struct build *b)
     return 0;
 }
 
-// Sets *pos after the batch of the last entry. If that entry does not fit its batch, nothing of the files is believed.
+// Checks the last offset entry against its batch, and sets *pos after that batch. If they do not match, all entries are dropped.
 static int check_last(struct build *b, uint32_t *pos)
 {
     const struct index_entry last = b->tables.of[INDEX_OF_OFFSETS].last;
@@ -217,6 +236,7 @@ static int check_last(struct build *b, uint32_t *pos)
     return rc == -EBADMSG ? 0 : rc;
 }
 
+// Takes from the files what can be trusted, and sets *pos to where the walk has to go on.
 static int open_tables(struct build *b, uint32_t *pos)
 {
     int offsets = open_table(b, INDEX_OF_OFFSETS);
@@ -229,9 +249,9 @@ static int open_tables(struct build *b, uint32_t *pos)
     return rc ? rc : check_last(b, pos);
 }
 
-// Indexes the batches from `pos` to the end, which may move meanwhile. It does not suspend after it has reached the end.
-// Appends and checkpoints wait for an unfinished segment, so it does not queue behind the rebuilds of other logs.
-// -ERANGE: the time index names an offset beyond the last batch.
+// Indexes the batches from `pos` to the segment's end, which may move meanwhile. It does not suspend after it has reached the end. While
+// the cache is crowded, long walks of finished segments take turns. An unfinished segment does not queue for that, because appends and
+// checkpoints wait for it. Returns 0 or -errno; -ERANGE if the time index names an offset beyond the last batch.
 static int walk(struct build *b, uint32_t pos)
 {
     struct segment *s = b->s;
@@ -241,7 +261,7 @@ static int walk(struct build *b, uint32_t pos)
     int64_t last = -1, stored = b->tables.of[INDEX_OF_TIMES].count ? newest.offset : INT64_MIN;
     int rc = 0;
     for (; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
-        if (i.base_offset <= last && s->log->env->suspected) { // an entry would confirm the wrong offset
+        if (i.base_offset <= last && s->log->env->suspected) { // the offsets go back: do not index that
             rc = segment_suspect(s);
             break;
         }
@@ -261,7 +281,7 @@ static int walk(struct build *b, uint32_t pos)
     }
     if (has_turn)
         fiber_unlock(&cache_of(s)->walk);
-    // A torn entry would pass for the segment's age, and might keep it from ever expiring.
+    // A torn time entry would be taken for the segment's newest timestamp, and might keep the segment from ever expiring.
     if (!rc && stored > SL_MAX(last - s->base_offset, b->tables.of[INDEX_OF_OFFSETS].last.offset))
         return -ERANGE;
     b->partial = rc == -EBADMSG && b->mode < BUILD_ANEW && s->log->env->suspected;
@@ -274,7 +294,7 @@ static int walk(struct build *b, uint32_t pos)
     return rc;
 }
 
-// The caller holds the lock.
+// Loads or rebuilds both indexes. On failure the old ones stay. The caller holds s->index.lock.
 static int build(struct segment *s, enum build_mode mode)
 {
     bool from_files = mode == BUILD_FROM_FILES;
@@ -327,7 +347,7 @@ int segment_load_index(struct segment *s)
     return s->index.loaded ? 0 : unlock(s, lock_and_load(s));
 }
 
-// One rebuild serves all readers that met the same wrong entry.
+// One rebuild serves all readers that met the same wrong entry: those that waited for the lock meanwhile do not repeat it.
 int segment_rebuild_index(struct segment *s)
 {
     uint32_t rebuilds = s->index.rebuilds;
@@ -349,7 +369,8 @@ static int rebuild_for_file(struct segment *s, int why)
 }
 
 // ---- searching ----------------------------------------------------------------------------------------------------------------
-// The files of a segment that has left its log may be gone. Its last readers then walk on from an earlier entry.
+// Searches, and rebuilds the indexes if the file is missing or corrupt. A segment that has left its log is not rebuilt: its files may be
+// gone, and its last readers walk on from an earlier entry.
 static int search_locked(struct segment *s, enum index_kind kind, struct index_search *q)
 {
     int rc = search_table(s, &s->index.tables.of[kind], q);
@@ -374,6 +395,7 @@ static int search(struct segment *s, enum index_kind kind, struct index_search *
     return unlock(s, rc ? rc : search_locked(s, kind, q));
 }
 
+// Returns a search for the last entry at or below the absolute `offset`.
 static struct index_search up_to(const struct segment *s, int64_t offset)
 {
     return (struct index_search){.by = INDEX_BY_OFFSET,
@@ -450,7 +472,7 @@ int segment_index_next_position(struct segment *s, uint32_t *pos)
 }
 
 // ---- writing ------------------------------------------------------------------------------------------------------------------
-// Durably, and only if the file exists.
+// Durably truncates an index file to so many entries, if the file exists.
 static int truncate_file(const struct segment *s, enum index_kind kind, uint32_t entries)
 {
     char path[SL_PATH_BYTES];
@@ -482,7 +504,7 @@ static int write_file(const struct segment *s, enum index_kind kind, uint32_t up
     return rc;
 }
 
-// Unwritten entries are in memory, so this needs no file.
+// Returns the number of entries below the offset `end`, but at least the written ones. The others are in memory, so this needs no file.
 static uint32_t count_below(const struct segment *s, enum index_kind kind, int64_t end)
 {
     struct index_search q = up_to(s, end - 1);
@@ -509,6 +531,7 @@ static int write_files(struct segment *s, int64_t end, bool sync)
     return 0;
 }
 
+// As write_files, but if a file has vanished it rebuilds the indexes and writes them anew.
 static int write_locked(struct segment *s, int64_t end, bool sync)
 {
     SL_ASSERT(s->index.loaded && !s->trash_no);
@@ -518,7 +541,8 @@ static int write_locked(struct segment *s, int64_t end, bool sync)
     return rc;
 }
 
-// A checkpoint must not wait for a rebuild, which reads the whole segment. A start takes an index without its .log for a lost segment.
+// This does nothing while the lock is held, because a checkpoint must not wait for a rebuild, which reads the whole segment. Nor does it
+// write before the .log file has its name, because a start takes an index without its .log for a lost segment.
 int segment_write_indexes(struct segment *s, int64_t durable_end)
 {
     if (!s->index.loaded || s->index.lock.held || s->name != SEG_NAMED)
@@ -555,10 +579,11 @@ int segment_repair_indexes(struct segment *s)
     return unlock(s, rc);
 }
 
+// Truncates both files to the entries below the offset `end`, and unloads the indexes.
 static int truncate_locked(struct segment *s, int64_t end)
 {
     struct index_search q[INDEX_KINDS] = {up_to(s, end - 1), up_to(s, end - 1)};
-    // This only saves the next load a walk, so a full disk does not stop the truncation.
+    // Writing the new entries first only saves the next load a walk, so a full disk does not stop the truncation.
     int rc = !unwritten(&s->index.tables) ? 0 : write_locked(s, end, false);
     if (io_is_shortage(rc))
         rc = 0;
@@ -574,7 +599,7 @@ static int truncate_locked(struct segment *s, int64_t end)
     return rc;
 }
 
-// Kafka rebuilds both if the offset index is missing, so that goes first.
+// Durably removes both files. The offset index goes first, because Kafka rebuilds both if that one is missing.
 static int remove_locked(struct segment *s)
 {
     for (enum index_kind k = 0; k < INDEX_KINDS; k++) {
@@ -593,7 +618,8 @@ int segment_remove_indexes(struct segment *s)
     return unlock(s, remove_locked(s));
 }
 
-// Nothing would complete a finished segment's shortened files if the truncation gave up or crashed, and Kafka would believe them.
+// A finished segment's files are removed, not shortened. If the truncation gave up or crashed, nothing would complete shortened files
+// again, and Kafka would trust them.
 int segment_truncate_indexes(struct segment *s, int64_t end, struct segment *heir)
 {
     heir->index.loaded = false;

@@ -1,4 +1,6 @@
-// See preallocation.h.
+// Computes how much disk space a segment may allocate in one step, ahead of its records (preallocation.h). All logs share a sixteenth of
+// the free space equally. That alone would slow one busy log down beside thousands of quiet ones. So a log may instead take what it writes
+// in a second, up to a 1,024th of the free space.
 #include "engine/log/segment/preallocation.h"
 
 #include "engine/base/err.h"
@@ -7,7 +9,6 @@
 
 enum { ALL_LOGS_SHARE = 16, BUSY_LOG_SHARE = 1024 }; // the free space is divided by these
 
-// An equal share alone would slow one busy log down beside thousands of quiet ones. It gets what it writes in a second.
 uint32_t preallocation_limit(const struct preallocation *p)
 {
     uint64_t share = p->free_bytes / ALL_LOGS_SHARE / p->logs;

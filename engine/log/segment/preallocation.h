@@ -9,12 +9,12 @@ enum { PREALLOCATION_MIN = 64 << 10, PREALLOCATION_MAX = 8 << 20 }; // bytes of 
 
 struct preallocation {
     uint64_t free_bytes; // of the disk
-    uint64_t logs;       // that share it; at least 1
-    uint32_t last_bytes; // the segment's previous step; 0: none
-    uint64_t last_ns;    // for how long that was enough
+    uint64_t logs;       // number of logs on that disk; at least 1
+    uint32_t last_bytes; // size of the segment's previous step; 0: there was none
+    uint64_t last_ns;    // how long the segment took to use that step up
 };
 
-// The largest next step: whole blocks, within the bounds above.
+// Returns the most bytes for the next step: whole blocks, from PREALLOCATION_MIN to PREALLOCATION_MAX.
 uint32_t preallocation_limit(const struct preallocation *p);
 
 #endif

@@ -1,10 +1,16 @@
-// See retained.h.
+// Keeps a segment's *retained* extents: buffers with recent records that are on disk already, and stay in memory only to serve fetches.
+// They come from the front of the segment's *tail*, the buffers that appends have filled. retained.h has the contract.
+//
+// Each segment has an array of them, sorted by position and without gaps, which reads search by bisection. The shard has a list of all of
+// them by age, and evicts from its front. If the array cannot grow, the segment drops all its retained extents, and those records are read
+// from disk again.
 #include "engine/log/segment/retained.h"
 
 #include "engine/base/vec.h"
 
 #include <string.h>
 
+// Drops the segment's oldest retained extent, and returns its bytes of memory.
 static uint32_t drop_first(struct segment *s)
 {
     struct retained *r = &s->retained;
@@ -35,6 +41,7 @@ uint32_t retained_evict(struct log_env *env)
 }
 
 // NOLINTBEGIN(bugprone-sizeof-expression): the elements are pointers
+// Makes room for one more extent, by reusing the dropped front of the array if that is more than half of it. Returns false without memory.
 static bool make_room(struct retained *r)
 {
     if (r->n == r->cap && r->first > r->n / 2) {
@@ -52,7 +59,7 @@ void retained_add(struct segment *s, struct extent *e)
     struct log_env *env = s->log->env;
     SL_ASSERT(!r->n || e->pos - r->v[r->n - 1]->pos <= r->v[r->n - 1]->len);
     if (!make_room(r)) {
-        retained_forget(s); // there must be no gap
+        retained_forget(s); // without `e` there would be a gap before the tail
         e->seg = NULL;
         extent_unref(e);
         return;
@@ -68,7 +75,7 @@ uint32_t retained_start(const struct segment *s)
     return r->n ? r->v[r->first]->pos : s->mem_start;
 }
 
-// The extent that has `pos`. *end is lowered to where the bytes that are read from it end.
+// Returns the extent that has `pos`. *end is lowered to where the next extent, or the tail, takes over.
 static struct extent *find(const struct segment *s, uint32_t pos, uint32_t *end)
 {
     const struct retained *r = &s->retained;

@@ -1,4 +1,9 @@
-// This file finds the batches of a segment by position, and its times. Fibers only.
+// Reads batch headers and bytes of a segment by position, from memory where it has them and otherwise from the file, and finds the
+// segment's first and newest timestamps. segment.h has the contract. Functions that may read the file run in a fiber.
+//
+// A header that is invalid or does not fit the segment, and a read that fails, make the segment *suspect*: the shard checks it in the
+// background, and repairs it if need be. The caller gets -EBADMSG, and the log directory stays online. During recovery nothing is marked,
+// and read errors are returned as they are.
 #include "engine/log/segment/segment.h"
 
 #include "engine/base/canary.h"
@@ -60,6 +65,7 @@ int segment_header_at(struct segment *s, uint32_t pos, struct batch_info *out)
     return checked_header(s, pos, head, out);
 }
 
+// Reads ahead, up to a window. If that read fails, it is repeated with fewer bytes, down to `need`.
 int segment_scan_load(struct segment_scan *sc, uint32_t pos, uint32_t need)
 {
     enum { FIRST_BYTES = 1024 };
@@ -89,7 +95,7 @@ int segment_scan_header(struct segment_scan *sc, uint32_t pos, struct batch_info
     return rc ? rc : checked_header(sc->seg, pos, sc->buf + (pos - sc->pos), out);
 }
 
-// What is on disk from the file, what is not (yet) from memory.
+// Takes the bytes below s->mem_start from the file, and the rest, which may not be written yet, from memory.
 int segment_read_bytes(struct segment *s, uint32_t pos, uint8_t *dst, uint32_t n)
 {
     while (n) {
@@ -138,7 +144,7 @@ int segment_newest_ms(struct segment *s, int64_t *ms)
     if (s->max_timestamp < 0)
         rc = segment_load_index(s);
     *ms = s->max_timestamp;
-    if (!rc && s->damage.unindexed) // newer records may follow the damage
+    if (!rc && s->damage.unindexed) // newer records may follow the corrupt batch, so use the file's time
         *ms = segment_modified_ms(s, ms) ? expiry_stamp_ms(s->log->env->r) : SL_MAX(*ms, s->max_timestamp);
     else if (!rc && *ms < 0 && s->size)
         rc = segment_modified_ms(s, ms);
