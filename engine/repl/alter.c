@@ -1,9 +1,10 @@
-// The ISR changes that this reactor's leaders propose go to the controller by AlterPartition, one request at
-// a time.
+// Sends the ISR changes that this reactor's leaders propose to the controller, by AlterPartition. A timer starts one fiber, which collects
+// the proposals that are due and sends them, one request at a time. The ISR itself changes only when the metadata image says so.
 //
-// The answer matters only where it refuses for good. Whatever else it says, and if there is none, the proposal stands and is sent
-// again, until an image has a new partition epoch: the controller compares that, so a proposal is carried out at most once.
-// Sluice's controller raises that epoch before it refuses for good, so that no delayed copy is carried out later.
+// So the response matters only where it refuses a proposal for good; the leader then withdraws it. After any other response, or none, the
+// proposal stands and is sent again every 500 ms, until an image has a new partition epoch. The controller compares that epoch, so a
+// proposal is carried out at most once. Sluice's controller raises the epoch before it refuses for good, so that no delayed copy of the
+// request is carried out later.
 #include "engine/repl/repl_private.h"
 
 #include "proto/gen/alter_partition_request.h"
@@ -14,17 +15,18 @@ typedef struct kp_alter_partition_request_topic_data out_topic;
 typedef struct kp_alter_partition_request_partition_data out_part;
 typedef struct kp_alter_partition_request_broker_state out_member;
 
-// A request's changes become one batch of the metadata log.
+// PARTS_MAX bounds a request, because its changes become one batch of the metadata log.
 enum { PARTS_MAX = 1000, AGAIN_MS = 500, TIMEOUT_MS = 5000 };
 
+// One request, while it is built and sent.
 struct alter {
     struct replicator *x;
-    struct arena arena;
+    struct arena arena; // memory of the request and its response
     struct kp_alter_partition_request request;
-    struct leader_proposal *sent;
-    out_part *parts;
-    uint32_t n;
-    uint64_t due; // of those that are left out
+    struct leader_proposal *sent; // copies of the proposals in the request
+    out_part *parts;              // the request's partitions, in the same order
+    uint32_t n;                   // length of both arrays
+    uint64_t due; // monotonic ns at which the first proposal that was left out is due; UINT64_MAX: none
 };
 
 static void *array(struct alter *a, size_t n, size_t size)
@@ -35,6 +37,7 @@ static void *array(struct alter *a, size_t n, size_t size)
     return p;
 }
 
+// Adds a proposal to the request, unless it was sent lately or the request is full.
 static void add(void *arg, struct part *p, struct leader_proposal *q)
 {
     struct alter *a = arg;
@@ -63,6 +66,7 @@ static void add(void *arg, struct part *p, struct leader_proposal *q)
                     .new_isr_with_epochs_n = (int32_t)(next - members)};
 }
 
+// Handles a partition's error. Only the two errors named here are final, and withdraw the proposal.
 static void refused(struct alter *a, const struct sl_uuid *topic_id, int32_t partition, int16_t error)
 {
     reactor_count(a->x->r, METRIC_ISR_REFUSED, 1);
@@ -96,7 +100,7 @@ static void ask(struct alter *a)
                         m.topics[t].partitions[i].error_code);
 }
 
-// Returns when to go on; 0: at once.
+// Sends one request, if any proposal is due. Returns the monotonic ns at which to go on: 0 for at once, UINT64_MAX if none is left.
 static uint64_t alter_once(struct replicator *x)
 {
     const struct meta_image *img = meta_image_get(x->r);

@@ -1,13 +1,20 @@
-// A replica that is out of the ISR and below its leader's high watermark is *behind*. Such replicas have a fetcher of their own, so
-// that those in sync wait neither for the leader's reads of old records nor for this disk, which takes them as background work
-// (engine/shard/replication/catch_up.h). A replica joins the ISR from the ordinary fetcher.
+// Decides which follower replicas catch up as background work. A replica that is out of the ISR and below its leader's high watermark is
+// *behind*. Such replicas have a *catch-up fetcher* of their own, so that replicas in sync wait neither for the leader's reads of old
+// records nor for this disk's writes of them (engine/shard/replication/catch_up.h).
+//
+//   - A replica that reaches the high watermark switches to the ordinary fetcher, and joins the ISR from there.
+//   - If it falls behind again before that, it switches back only after several rounds in which it does not gain on its leader.
+//   - Partitions below min.insync.replicas are *needed*. While one makes progress, other replicas that are behind on its disk wait.
+//   - The disk *owes* these replicas more bytes than arrive at their leaders, so that they always gain. This file estimates the arrivals.
+//     The debt sets the disk's *window*, the bytes that they may have in flight.
 #include "engine/repl/repl_private.h"
 
 #include "proto/gen/fetch_request.h"
 
 enum {
-    PATIENCE_ROUNDS = 4,
-    NEEDED_MS = 400, // longer than it takes to get a response, or to write a partition of it
+    PATIENCE_ROUNDS = 4, // rounds without gain after which a replica returns to the catch-up fetcher
+    // Others wait so long after a needed partition's progress: longer than it takes to get a response, or to write a partition of it.
+    NEEDED_MS = 400,
 };
 
 static bool is_behind(const struct followed *t, int64_t offset)
@@ -15,12 +22,13 @@ static bool is_behind(const struct followed *t, int64_t offset)
     return !t->in_sync && offset < t->committed && !SL_CANARY(CATCH_UP_SHARES_FETCH);
 }
 
+// Returns the time until which needed partitions go first on the fetcher's disk.
 static uint64_t *needed_until(const struct fetcher *f)
 {
     return &f->x->needed_until[f->lane % SLOW_DISK_GROUPS];
 }
 
-// One whose distance is not known may have none, so it does not wait.
+// A replica whose leader's high watermark is not known yet may not be behind at all, so it does not wait for needed partitions.
 uint64_t catch_up_due_at(struct followed *t)
 {
     bool yields =
@@ -31,8 +39,9 @@ uint64_t catch_up_due_at(struct followed *t)
     return *needed_until(t->f);
 }
 
-// A switch costs round trips, for a new or cold connection, and more than a response may arrive meanwhile. So a replica that has
-// come over stays while it gains. Otherwise a distant one would go back and forth for ever.
+// Whether a replica of the ordinary fetcher has to go to the catch-up fetcher. A switch costs round trips, for a new or cold connection,
+// and more than one response's worth of records may arrive meanwhile. So a replica that has just come over stays while it gains. Otherwise
+// a distant one would go back and forth for ever.
 static bool falls_behind(struct followed *t, int64_t offset, bool responded)
 {
     if (!is_behind(t, offset)) {
@@ -47,7 +56,8 @@ static bool falls_behind(struct followed *t, int64_t offset, bool responded)
     return !t->patience;
 }
 
-// What has arrived since the last response becomes one commit of the ordinary fetcher. So that response must be recent.
+// Also updates the estimate of bytes for each offset. After a switch to the ordinary fetcher, all that has arrived at the leader since the
+// last response becomes one commit there. So a replica switches only if that response is recent.
 bool catch_up_must_switch(struct followed *t, int64_t offset)
 {
     uint32_t received = t->received;
@@ -56,7 +66,7 @@ bool catch_up_must_switch(struct followed *t, int64_t offset)
     t->received = 0;
     if (!t->f->catches_up)
         return falls_behind(t, offset, received);
-    bool recent = t->in_session || t->throttled; // under a throttle it may never be asked twice in a row
+    bool recent = t->in_session || t->throttled; // a throttled one may never be in two requests in a row
     if (is_behind(t, offset) || !recent)
         return false;
     t->patience = PATIENCE_ROUNDS;
@@ -70,14 +80,16 @@ void catch_up_on_progress(const struct followed *t)
         *needed_until(t->f) = reactor_now(t->f->x->r) + NEEDED_MS * REPL_MS;
 }
 
-// An operator's throttle stays an upper bound, so nothing is owed under it, nor for the time that others went first.
+// Estimates the bytes that arrived at the leader from the rise of its high watermark, and adds them to the disk's debt. Nothing is owed
+// under an operator's throttle, which stays an upper bound, nor for the time in which needed partitions went first.
 bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_watermark)
 {
     struct fetcher *f = t->f;
     double offsets = high_watermark > t->committed ? (double)high_watermark - (double)t->committed : 0;
     t->committed = high_watermark;
     catch_up_set(t->part, f->catches_up);
-    if (f->catches_up && !is_behind(t, t->sent.offset)) // a leader may be waiting for these records
+    // The leader may be waiting for a replica that has caught up, so its records must not be written as background work.
+    if (f->catches_up && !is_behind(t, t->sent.offset))
         return false;
     t->received = bytes;
     if (!f->catches_up)
@@ -90,7 +102,8 @@ bool catch_up_on_response(struct followed *t, uint32_t bytes, int64_t high_water
     return true;
 }
 
-// A disk with the largest window is not held back any more, and still does not gain. Its leader may then judge it by its rounds.
+// Limits the response while the disk is the bottleneck, and sets the RackId that asks the leader not to time this fetch. That is left out
+// at the largest window: the disk is then not held back any more and still does not gain, so the leader may judge it as slow.
 void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m)
 {
     if (!f->catches_up)

@@ -1,4 +1,14 @@
-// This file builds a fetcher's requests, in a session (KIP-227), and applies the responses to its partitions.
+// Builds a follower's Fetch requests, and applies the responses to its partitions. fetcher.c runs the loop and the connection. A *round*:
+//
+//   1. round_ask adds the partitions whose position has changed to an incremental fetch session (KIP-227), and drops those that are busy,
+//      throttled or backing off. Unchanged partitions are *parked*: they stay in the session, but rounds skip them.
+//   2. round_take appends each partition's records, or truncates its log where the leader reports a diverging epoch.
+//   3. round_find_ranges asks by ListOffsets where the leader's log lies, for partitions that were out of range or are in tiered storage.
+//   4. round_prove reports replicas that had announced a possible loss of records, once they have reached the leader's log end.
+//
+// A partition with an error backs off alone, while the others go on. An error of the whole request is left to fetcher.c. If a replica that
+// could be elected lacks committed records, it is in *doubt*: either the metadata is out of date, or the disk was rolled back. It then
+// takes no records, and the node finds out which.
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/canary.h"
@@ -15,15 +25,18 @@ typedef struct kp_fetch_request_fetch_partition out_part;
 typedef struct kp_fetch_request_forgotten_topic out_forgotten;
 typedef struct kp_fetch_response_partition_data in_part;
 
+// How soon a partition is looked at again that is busy, or awaits a repair. RANGES_MAX: the most partitions for which one step of a round
+// sends ListOffsets.
 enum { BUSY_LOOK_MS = 5, REPAIR_LOOK_MS = 100, RANGES_MAX = 16 };
 enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_LATEST_TIERED = -5 };
 // How often a request visits the parked partitions too: for a log start that local retention has moved, and a repair that is due again.
 enum { REFRESH_MS = 1000 };
-enum { COMMIT_WAIT_MS = 20 }; // at most, of a request while a high watermark is missing
-enum {
-    READER_MS = 10000
-}; // for which a consumer is expected back, since it does not always have a fetch waiting
+// The longest wait of a request at the leader while this follower serves consumers and lacks the newest high watermark.
+enum { COMMIT_WAIT_MS = 20 };
+// For so long after a consumer was seen it is expected back, since it does not always have a fetch waiting.
+enum { READER_MS = 10000 };
 
+// Makes a partition back off after a failure, for longer each time. Only many failures in a row are logged.
 static void set_back(struct followed *t, const char *why)
 {
     if (!t->failures)
@@ -38,11 +51,12 @@ static void set_back(struct followed *t, const char *why)
 }
 
 // ---- the request ------------------------------------------------------------------------------------------------------------
-struct question {
+// A request that is being built.
+struct request_builder {
     struct kp_fetch_request *m;
-    out_part *parts; // the next free ones
-    int32_t *forgotten;
-    int32_t max_bytes;
+    out_part *parts;    // the next free element for a partition
+    int32_t *forgotten; // the next free element for a partition that leaves the session
+    int32_t max_bytes;  // replica.fetch.max.bytes
 };
 
 static void *array(struct fetcher *f, uint32_t n, size_t size)
@@ -53,7 +67,8 @@ static void *array(struct fetcher *f, uint32_t n, size_t size)
     return p;
 }
 
-// When it may be asked for; now or earlier: from *at.
+// Returns the monotonic ns from which the partition may be fetched, or UINT64_MAX if it has left this fetcher. If that is not after `now`,
+// *at is the position to fetch from. It also begins a repair of corrupt records that is due.
 static uint64_t due_at(struct followed *t, uint64_t now, struct follower_position *at)
 {
     uint64_t due = t->throttled && t->f->catches_up ? throttle_until(&t->f->x->follower_throttle) : 0;
@@ -69,7 +84,8 @@ static uint64_t due_at(struct followed *t, uint64_t now, struct follower_positio
     return t->not_before;
 }
 
-// It stays `asked`. A log start follows the leader's only in follower_position, some time after the response.
+// Parks a partition whose position has not changed. It stays `asked`, so a response can still name it. It is not parked while its log start
+// is below the leader's, because only a later follower_position moves that.
 static void maybe_park(struct followed *t)
 {
     if (t->f->catches_up || t->proving || t->failures || t->sent.log_start < t->leader_start)
@@ -79,9 +95,10 @@ static void maybe_park(struct followed *t)
     list_push_back(&t->f->parked, &t->node);
 }
 
-// A new high watermark alone ends no wait at a leader, or the next write would find the fetch on its way and lose a round trip.
-// Where consumers wait for it, it is worth that: each request waits as long as all since the last records, so 1, 1, 2, 4 ms and so on.
-// False: the high watermark is not missing.
+// Shortens the request's wait at the leader if this follower serves consumers, and has records above the high watermark that it knows.
+// Returns whether that is so. A leader does not respond just for a new high watermark, since the next write would then find no fetch
+// waiting, and lose a round trip. While consumers are reading here, each request waits only as long as all requests since the last records
+// did together: 1, 1, 2, 4 ms and so on.
 static bool await_commit(struct followed *t, const struct follower_position *at)
 {
     struct fetcher *f = t->f;
@@ -98,7 +115,8 @@ static bool await_commit(struct followed *t, const struct follower_position *at)
     return true;
 }
 
-// DeleteRecords waits until a fetch reports the new log start, which needs a write here first. The requests meanwhile wait as above.
+// Shortens the request's wait in the same steps while the log start is below the leader's. DeleteRecords waits until a fetch reports the
+// new log start, which needs a write here first.
 static void await_start(struct followed *t, const struct follower_position *at)
 {
     if (at->log_start < t->leader_start)
@@ -106,7 +124,8 @@ static void await_start(struct followed *t, const struct follower_position *at)
             SL_MIN(t->f->commit_wait, SL_MAX(reactor_now(t->f->x->r) - t->lags_since, (uint64_t)REPL_MS));
 }
 
-static void name_part(struct question *q, struct followed *t, const struct follower_position *at)
+// Adds the partition to the request, unless the session already has this position.
+static void name_part(struct request_builder *q, struct followed *t, const struct follower_position *at)
 {
     struct kp_fetch_request *m = q->m;
     bool awaits_commit = await_commit(t, at);
@@ -135,7 +154,8 @@ static void name_part(struct question *q, struct followed *t, const struct follo
     m->topics[m->topics_n - 1].partitions_n++;
 }
 
-static void forget_part(struct question *q, struct followed *t)
+// Takes the partition out of the session, and frees `t` if the partition has left this fetcher.
+static void forget_part(struct request_builder *q, struct followed *t)
 {
     if (t->in_session) {
         *q->forgotten = t->key.partition;
@@ -147,7 +167,7 @@ static void forget_part(struct question *q, struct followed *t)
         followed_free(t);
 }
 
-// Returns how many partitions the request visits: those in `parts`.
+// Unparks all partitions for a new session, and every REFRESH_MS. Returns how many partitions the request visits: those in f->parts.
 static uint32_t select_parts(struct fetcher *f, uint64_t now)
 {
     uint32_t count = 0;
@@ -168,14 +188,14 @@ bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
     uint64_t now = reactor_now(f->x->r);
     uint32_t count = select_parts(f, now);
     bool asked = !list_empty(&f->parked);
-    struct question q = {.m = m,
-                         .parts = array(f, count, sizeof(out_part)),
-                         .forgotten = array(f, count, sizeof(int32_t)),
-                         .max_bytes = (int32_t)cfg_int(f->x->cfg, CFG_REPLICA_FETCH_MAX_BYTES)};
+    struct request_builder q = {.m = m,
+                                .parts = array(f, count, sizeof(out_part)),
+                                .forgotten = array(f, count, sizeof(int32_t)),
+                                .max_bytes = (int32_t)cfg_int(f->x->cfg, CFG_REPLICA_FETCH_MAX_BYTES)};
     kp_fetch_request_init(m);
     m->topics = array(f, count, sizeof(out_topic));
     m->forgotten_topics_data = array(f, count, sizeof(out_forgotten));
-    m->session_id = f->session_id; // with epoch 0 it ends, and a new one begins
+    m->session_id = f->session_id; // with epoch 0 the leader ends this session, and begins a new one
     m->session_epoch = f->session_epoch;
     *due = UINT64_MAX;
     f->commit_wait = UINT64_MAX;
@@ -204,7 +224,7 @@ bool round_ask(struct fetcher *f, struct kp_fetch_request *m, uint64_t *due)
     return asked;
 }
 
-// ---- the answer -------------------------------------------------------------------------------------------------------------
+// ---- the response -----------------------------------------------------------------------------------------------------------
 static void doubt_fiber(void *arg)
 {
     struct replicator *x = arg;
@@ -213,15 +233,18 @@ static void doubt_fiber(void *arg)
     repl_fiber_ends(x);
 }
 
-// A copy that was given up may have led: it has truncated this one, or is this one. Kafka's controllers keep both eligible.
+// Whether an election explains why an electable replica lacks records below `committed`, so that its disk is not suspected. Either it had
+// them before a leader truncated it, or unclean elections are enabled. A copy that had lost records may have led, and Kafka's controllers
+// keep both that copy and the ones that it truncated eligible.
 static bool may_lack_by_election(const struct followed *t, int64_t committed)
 {
     const struct meta_topic *topic = meta_find_topic_id(meta_image_get(t->f->x->r), &t->key.topic_id);
     return committed <= t->had_committed || (topic && topic->config->unclean_leader_election_enable);
 }
 
-// One that could be elected has all that is committed. If not, it takes nothing until the metadata changes: by catching up it would
-// hide that the disk went back, which concerns the broker's other partitions too.
+// A replica that could be elected must have all records below `committed`. Returns true if it lacks some; the partition then backs off, and
+// the node is asked to find the cause. It must take no records until the metadata changes: by catching up it would hide that the disk was
+// rolled back, which concerns the broker's other partitions too.
 static bool in_doubt(struct followed *t, int64_t committed)
 {
     struct replicator *x = t->f->x;
@@ -239,6 +262,7 @@ static bool in_doubt(struct followed *t, int64_t committed)
     return true;
 }
 
+// Hands a partition's records, high watermark and log start to the shard. The records stay in the receive buffer meanwhile.
 static void take_records(struct followed *t, const in_part *in)
 {
     struct fetcher *f = t->f;
@@ -258,10 +282,12 @@ static void take_records(struct followed *t, const in_part *in)
     f->awaited += t->awaited;
     if (t->throttled)
         throttle_count(&f->x->follower_throttle, reactor_now(f->x->r), bytes);
-    list_remove(&t->node); // without a session the leader serves in the request's order
+    // Move it to the end, for fairness: without a session the leader serves partitions in the request's order.
+    list_remove(&t->node);
     list_push_back(&f->parts, &t->node);
 }
 
+// Whether the replica is in the ISR, or in the ELR without having reported a loss. Also true if the image lacks the partition.
 static bool can_be_elected(const struct followed *t)
 {
     const struct meta_image *img = meta_image_get(t->f->x->r);
@@ -272,8 +298,9 @@ static bool can_be_elected(const struct followed *t)
     return meta_ids_have(p->elr, p->elr_n, img->node_id) && !meta_dir_is_lost(&p->directory);
 }
 
-// A leader knows no epochs below its log start, so the logs may part earlier than it says. A replica that can be elected has
-// the committed records there. Any other keeps only what it knows to be committed, and then begins anew at the leader's start.
+// Truncates to where the leader says that the logs diverge. A leader knows no epochs below its log start, so they may diverge earlier than
+// it says. A replica that can be elected has the committed records there. Any other keeps only what it knows to be committed, and then
+// begins anew at the leader's log start.
 static void take_divergence(struct followed *t, const in_part *in)
 {
     int64_t end = in->diverging_epoch.end_offset;
@@ -284,8 +311,9 @@ static void take_divergence(struct followed *t, const in_part *in)
     follower_diverged(t->part, in->diverging_epoch.epoch, end);
 }
 
-// For the same reason a leader reports no divergence to a log that ends exactly at its log start. What lies above the high
-// watermark there is deleted at the leader either way, but the producer state would remember it.
+// Whether the log has to be discarded, because it ends exactly at the leader's log start with records above its high watermark. The leader
+// has no epochs there, so it reports no divergence. It has deleted those offsets either way, but the producer state here would remember
+// batches that may never have been committed.
 static bool ends_unverified(const struct followed *t, int64_t leader_start)
 {
     struct log_ends e;
@@ -295,7 +323,8 @@ static bool ends_unverified(const struct followed *t, int64_t leader_start)
     return e.high_watermark < leader_start && !can_be_elected(t);
 }
 
-// KIP-1023: a new replica leaves to the store even what its leader still has.
+// Whether an empty replica of a tiered topic begins at the end of the remote store, although its leader still has earlier records locally
+// (KIP-1023). This is tried only once.
 static bool skips_local(struct followed *t, const in_part *in)
 {
     const struct log *l = replica_log(t->part);
@@ -306,6 +335,7 @@ static bool skips_local(struct followed *t, const in_part *in)
     return cfg_bool(meta_image_get(t->f->x->r)->config, CFG_FOLLOWER_FETCH_LAST_TIERED_OFFSET_ENABLE);
 }
 
+// Remembers the high watermark, for may_lack_by_election.
 static void before_truncation(struct followed *t)
 {
     struct log_ends e;
@@ -313,11 +343,13 @@ static void before_truncation(struct followed *t)
     t->had_committed = SL_MAX(t->had_committed, e.high_watermark);
 }
 
+// Applies one partition of a response. One that is out of range is only noted, for round_find_ranges.
 static void take_part(struct followed *t, const in_part *in)
 {
     if (!SL_CANARY(FOLLOWER_STAYS_PARKED))
         followed_unpark(t);
-    if (!in->error_code && t->committed == INT64_MAX) // the session does not repeat it after a truncation
+    // Note the first high watermark now, because the session does not repeat it after a truncation.
+    if (!in->error_code && t->committed == INT64_MAX)
         t->committed = in->high_watermark;
     t->tiered = in->error_code == KERR_OFFSET_MOVED_TO_TIERED_STORAGE || skips_local(t, in);
     t->out_of_range = t->tiered || in->error_code == KERR_OFFSET_OUT_OF_RANGE;
@@ -327,7 +359,7 @@ static void take_part(struct followed *t, const in_part *in)
         before_truncation(t);
     if (t->out_of_range)
         return;
-    t->asked = false; // an answer that names it twice counts once
+    t->asked = false; // if the response names the partition twice, only the first counts
     if (in->error_code)
         set_back(t, kerr_name(in->error_code));
     else if (in->diverging_epoch.end_offset >= 0)
@@ -352,14 +384,16 @@ bool round_take(struct fetcher *f, const struct kp_fetch_response *m)
             if (t && t->asked)
                 take_part(t, in);
             else if (t && !SL_CANARY(HW_NOT_RESENT))
-                // Its epoch or leader has changed. The session counts this high watermark as sent.
+                // The partition's epoch or leader has changed, so its part is ignored. The session would not send that high
+                // watermark again, so begin a new one.
                 f->session_epoch = 0;
         }
     return true;
 }
 
 // ---- out of range -----------------------------------------------------------------------------------------------------------
-// If it still follows as it did afterwards, it has the offset.
+// Fiber. Asks the leader for one offset by ListOffsets. Returns 0, or -errno if the request failed. The results are valid only if t->asked
+// is still set afterwards; a change of role or epoch, or an error for the partition, clears it.
 static int list_offset(struct followed *t, int64_t which, int64_t *offset, int32_t *epoch)
 {
     struct fetcher *f = t->f;
@@ -385,6 +419,7 @@ static int list_offset(struct followed *t, int64_t which, int64_t *offset, int32
     return 0;
 }
 
+// Restarts the log after `last`, the last offset in the remote store. `start` is the leader's log start.
 static void take_tiered_end(struct followed *t, int64_t start, int64_t last, int32_t epoch)
 {
     if (last < t->sent.offset || last == INT64_MAX)
@@ -393,7 +428,7 @@ static void take_tiered_end(struct followed *t, int64_t start, int64_t last, int
         follower_join(t->part, start, last + 1, epoch);
 }
 
-// A few in each round: the others' producers wait meanwhile.
+// Handles only a few partitions in each round, because the producers of the fetcher's other partitions wait meanwhile.
 int round_find_ranges(struct fetcher *f)
 {
     uint32_t left = f->out_of_range ? RANGES_MAX : 0;
@@ -422,7 +457,8 @@ static bool is_proving(const struct followed *t)
     return t->part && t->proving && t->verified && t->sent_epoch == t->epoch;
 }
 
-// The high watermark stands still while there are eligible replicas. A new leader's may be too low, but its log end is not.
+// Reports to the node when the replica has reached the log end that the leader had when it was first asked. The high watermark stands still
+// while there are eligible replicas outside of the ISR. A new leader's high watermark may be too low, but its log end is not.
 static int prove(struct followed *t)
 {
     const struct node_doubt d = {t->key.topic_id, t->key.partition, t->partition_epoch};

@@ -1,9 +1,17 @@
-// A fetcher sends a Fetch, appends straight from the receive buffer, waits for the disk, and fetches again.
-// The next request is the report of what is durable, so all partitions of a response share one commit group.
-// Those with write caching do not wait. What a request and its response say is fetch_request.c's.
+// A fetcher replicates a set of follower partitions from one leader, with one fiber and one connection. It exists as long as it has
+// partitions. Replicas that are far behind have separate *catch-up* fetchers (catch_up.c). In each round the fetcher does this:
 //
-// No partition holds up the others for long: one that is slow, or is being cut, sits out, and the requests meanwhile wait only
-// briefly at the leader. A large response is the exception, since a partition that sits out keeps a copy of its records.
+//   1. It connects if need be, and sends a Fetch. fetch_request.c builds the request and applies the response.
+//   2. It appends the records straight from the receive buffer, so that all partitions of a response share one commit group.
+//   3. It waits until they are durable, because the next request's offsets acknowledge them. Partitions with write caching do not wait for
+//      the disk.
+//
+// No partition holds up the others for long. One that is slow, or is being truncated, is left out of the next requests, which then wait
+// only briefly at the leader. Such a partition needs a copy of its records, so the fetcher waits longer for a large response or for
+// catch-up work. A large response also waits for its *turn*, a share of the memory that all fetchers have for those (large_responses.c).
+//
+// If the connection fails, the leader sends nothing for replica.socket.timeout.ms, or the response is refused or malformed, the fetcher
+// backs off for up to replica.fetch.backoff.ms, and tries again with a new fetch session. It never gives up by itself.
 #include "engine/repl/repl_private.h"
 
 #include "proto/gen/fetch_request.h"
@@ -13,15 +21,15 @@
 #include <stdlib.h>
 
 enum {
-    DISK_WAIT_MS = 50,      // then the others go on
-    LONG_WAIT_MS = 5000,    // the same for background work and large responses, to bound their memory
-    TURN_RECEIVE_MS = 5000, // then a large response goes on arriving, but others need not wait for it
-    TURN_CHECK_MS = 5,
-    BRIEF_WAIT_MS = 20,   // of a request at the leader
-    BACKOFF_FIRST_MS = 2, // most failures are images that have not arrived on one side
-    CONNECT_MS = 5000,
-    IDS_SINCE = 13,
-    REPLICA_STATE_SINCE = 15,
+    DISK_WAIT_MS = 50,      // for a response's appends; then the other partitions go on
+    LONG_WAIT_MS = 5000,    // the same for catch-up work and large responses, to bound their memory
+    TURN_RECEIVE_MS = 5000, // after this a large response still arrives, but others no longer wait for it
+    TURN_CHECK_MS = 5,      // interval at which a large response polls for its turn
+    BRIEF_WAIT_MS = 20,     // a request's wait at the leader while partitions are being added
+    BACKOFF_FIRST_MS = 2,   // short, because most failures only mean that one side lacks the newest metadata
+    CONNECT_MS = 5000,      // the least timeout for opening a connection
+    IDS_SINCE = 13,         // the first version of Fetch with topic ids; older leaders are not supported
+    REPLICA_STATE_SINCE = 15, // the first version of Fetch with the follower's broker epoch
 };
 
 static int32_t setting(const struct fetcher *f, enum cfg_key key)
@@ -37,7 +45,8 @@ uint64_t fetcher_backoff(const struct fetcher *f, uint32_t failures)
 }
 
 // ---- one round --------------------------------------------------------------------------------------------------------------
-static void answered(struct link_call *c, int rc, const uint8_t *body, uint32_t n)
+// The link's callback for the response, or for its failure. Holding the link keeps `body` valid in the receive buffer.
+static void on_response(struct link_call *c, int rc, const uint8_t *body, uint32_t n)
 {
     struct fetcher *f = SL_CONTAINER_OF(c, struct fetcher, call.call);
     f->result = rc;
@@ -48,12 +57,14 @@ static void answered(struct link_call *c, int rc, const uint8_t *body, uint32_t 
     fiber_cond_broadcast(&f->changed);
 }
 
+// The link's callback when it has the length of a large response, and has stopped reading.
 static void announced(struct link_large_call *c)
 {
     fiber_cond_broadcast(&SL_CONTAINER_OF(c, struct fetcher, call)->changed);
 }
 
-// Lets the link receive the response that it has announced. Returns the time by which that has to arrive to keep the turn.
+// Waits for the memory of a large response, and lets the link receive it. Returns the monotonic ns by which the response has to arrive to
+// keep the turn.
 static uint64_t wait_for_turn(struct fetcher *f)
 {
     struct link *l = &f->peer->link;
@@ -69,6 +80,7 @@ static void end_turn(struct fetcher *f)
         large_turn_end(&f->x->all->large, &f->turn);
 }
 
+// Opens the *spare*, a second connection to the leader, for replace_connection.
 static void spare_fiber(void *arg)
 {
     struct fetcher *f = arg;
@@ -80,9 +92,9 @@ static void spare_fiber(void *arg)
     repl_fiber_ends(x);
 }
 
-// A request cannot be cancelled, so one that would keep a new partition's producers waiting ends with its connection. That waits
-// until another is ready, whose handshake may queue behind those of many clients. There is one attempt for each request.
-// True: the request has ended.
+// Ends a request that waits at the leader while a new partition needs fetching, since that partition's producers would wait too. A request
+// cannot be cancelled, so its connection is closed. But first a spare connection has to be ready, whose handshake may queue behind those of
+// many clients. There is one attempt for each request. Returns true if the request has ended.
 static bool replace_connection(struct fetcher *f)
 {
     if ((f->spare_wanted && !f->spare_opening && peer_up(f->spare)) || SL_CANARY(CONNECTION_DROPPED_FIRST)) {
@@ -97,7 +109,8 @@ static bool replace_connection(struct fetcher *f)
     return false;
 }
 
-// After each request. A spare that is still being opened goes on, for the next one.
+// Runs after each request. It switches to the spare if the request was ended for that, and closes the connection that is not needed. A
+// spare that is still being opened goes on, for the next request.
 static void settle_spare(struct fetcher *f)
 {
     struct peer *old = f->peer;
@@ -111,7 +124,9 @@ static void settle_spare(struct fetcher *f)
         peer_drop(f->spare);
 }
 
-// The kernel reports a dead link (peer.h). The timeout here is for a leader that sends nothing, however slow the link is.
+// Sends the request and waits for the response, which is then in f->body. Returns 0 or -errno; -ECANCELED if the connection was replaced.
+// The kernel reports a dead link (peer.h). The timeout here is for a leader that sends nothing, so any received byte restarts it, however
+// slow the link is.
 static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t version)
 {
     struct link *l = &f->peer->link;
@@ -121,11 +136,11 @@ static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t
     uint64_t deadline = expected + timeout, seen = got, turn_ends = UINT64_MAX;
     f->result = 1;
     f->call = (struct link_large_call){
-        .done = answered, .announce = announced, .ordinary = f->x->all->large.ordinary};
+        .done = on_response, .announce = announced, .ordinary = f->x->all->large.ordinary};
     link_encode(l, &f->call.call, &f->request, KEY_FETCH, version, m);
     link_send_large(l, &f->call);
     reactor_count(f->x->r, METRIC_REPLICA_FETCHES, 1);
-    // Without a response, a link is held only for one that it has announced.
+    // Before the response is complete, the link is held only if it has announced a large one. It then needs link_resume even if it broke.
     while (f->result == 1 || (f->result && l->held)) {
         if (l->held) {
             turn_ends = wait_for_turn(f);
@@ -140,6 +155,8 @@ static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t
         if (l->bytes_in != seen && !SL_CANARY(SLOW_FETCH_DROPPED))
             deadline = now + timeout;
         seen = l->bytes_in;
+        // The request is in the way if a partition was added since it was sent, and it may still wait long at the leader. It is
+        // replaced at `quiet_at`, when no further partition has come for a moment.
         bool in_the_way =
             f->added_at != added && l->bytes_in == got && expected > now + BRIEF_WAIT_MS * REPL_MS;
         uint64_t until = in_the_way && now < quiet_at ? quiet_at : deadline;
@@ -154,6 +171,7 @@ static int exchange(struct fetcher *f, const struct kp_fetch_request *m, int16_t
     return f->result;
 }
 
+// Stops waiting for this partition's append.
 static void settle(struct followed *t)
 {
     SL_ASSERT(t->f->awaited >= t->awaited);
@@ -161,6 +179,8 @@ static void settle(struct followed *t)
     t->awaited = false;
 }
 
+// Waits, for a limited time, until the response's appends have ended. Partitions that are not done by then copy their records, so that the
+// receive buffer is free again.
 static void wait_for_disk(struct fetcher *f)
 {
     uint64_t until =
@@ -185,11 +205,12 @@ void fetcher_identify(const struct replicator *x, struct kp_fetch_request *m, in
     m->replica_state.replica_epoch = img->broker_epoch;
 }
 
+// Sets the request's waiting time, sizes and sender. `due` is when a partition that was left out can be fetched again.
 static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, int16_t version, uint64_t due)
 {
     uint64_t now = reactor_now(f->x->r),
              wait = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_WAIT_MAX_MS), 0);
-    // After a partition came more may, and the leader may not know of it yet.
+    // Wait only briefly after a partition was added: more may follow, and the leader may not know of it yet.
     if (now < f->added_at + 2 * fetcher_backoff(f, UINT32_MAX))
         wait = SL_MIN(wait, (uint64_t)BRIEF_WAIT_MS);
     wait = SL_MIN(wait, f->commit_wait / REPL_MS);
@@ -203,7 +224,7 @@ static void request_fill(const struct fetcher *f, struct kp_fetch_request *m, in
     fetcher_identify(f->x, m, version);
 }
 
-// A handshake may queue behind those of clients, and a new attempt would go to the end of that queue.
+// With TLS the timeout is longer. A handshake may queue behind those of clients, and a new attempt would go to the end of that queue.
 static uint32_t connect_timeout_ms(const struct config *cfg)
 {
     enum cfg_protocol protocol = cfg_inter_broker(cfg)->protocol;
@@ -222,6 +243,7 @@ int fetcher_reach(struct replicator *x, struct peer *peer, int32_t broker)
     return rc >= 0 && rc < IDS_SINCE ? -EPROTONOSUPPORT : rc;
 }
 
+// Runs one round, or waits until a partition can be fetched. Returns 0 or -errno.
 static int fetch_once(struct fetcher *f)
 {
     struct kp_fetch_request request;
@@ -261,6 +283,7 @@ static int fetch_once(struct fetcher *f)
     return rc ? rc : round_prove(f);
 }
 
+// Drops the fetch session after a failed round, and backs off unless the round was cancelled on purpose.
 static void failed(struct fetcher *f, int rc)
 {
     f->session_epoch = 0;
@@ -341,7 +364,8 @@ void fetcher_free(struct fetcher *f)
     free(f);
 }
 
-// One that has lost its last partition is on its way out.
+// Finds the fetcher for this leader, lane and kind, or starts one. A *lane* stands for one of num.replica.fetchers and a group of log
+// directories. A fetcher that has lost its last partition is about to end, and is not used again.
 static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_t lane, bool catches_up)
 {
     list_foreach(n, &x->fetchers)
@@ -369,6 +393,7 @@ static struct fetcher *fetcher_for(struct replicator *x, int32_t leader, uint32_
     return f;
 }
 
+// Adds the partition to the fetcher. An entry that the partition has left there, and that is not freed yet, is used again.
 static struct followed *join(struct fetcher *f, struct part *p)
 {
     const struct log *l = replica_log(p);
@@ -390,6 +415,8 @@ static struct followed *join(struct fetcher *f, struct part *p)
     return t;
 }
 
+// Detaches the partition. Its entry stays until a request has removed it from the session. After the last partition the connections are
+// shut, which ends the fiber.
 static void leave(struct followed *t)
 {
     follower_keep(t->part);
@@ -410,7 +437,8 @@ static void announce_addition(struct fetcher *f)
     fiber_cond_broadcast(&f->changed);
 }
 
-// The other session may still have the partition, at any position.
+// The entry's state moves along. The other fetcher's session may still have the partition, at any position, so the next request there has
+// to name it.
 struct followed *fetcher_switch(struct followed *t)
 {
     struct part *p = t->part;

@@ -1,7 +1,15 @@
-// This file drives the hand-overs of a reactor's leaders (engine/shard/replication/hand_over.h), and sends their requests.
+// Drives the *hand-overs* of a reactor's leaders: planned transfers of leadership, for an election, a slow or failing disk, or a shutdown.
+// Before such a change a partition *drains*: it holds new appends back until the replicas have its log, so that no acknowledged record is
+// lost. engine/shard/replication/hand_over.h has the states of one partition. Here a timer makes *passes* over all partitions:
 //
-// Appends wait during a hand-over, so only as many begin as the next request can take. A timer does the rest, also while a request
-// is under way.
+//   1. It begins the hand-overs that the controller has asked for, or that a slow disk calls for. Appends wait during a hand-over, so only
+//      as many begin as the next request can take. Those for a failure or a shutdown begin by themselves.
+//   2. It advances each hand-over, also while a request is under way.
+//   3. It sends one request at a time to the controller, for the partitions that have drained.
+//
+// A request without a definite result is repeated, and one that is refused cancels that hand-over. If a partition does not drain within 3
+// s, its hand-over is postponed, unless the cause is a failure or a shutdown. While requested hand-overs wait, a report goes to the
+// controller every second, so that it does not replace this leader as unresponsive.
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/must.h"
@@ -9,23 +17,28 @@
 #include "engine/shard/health/health.h"
 #include "engine/shard/health/slow_replicas.h"
 
-// Elections are in no hurry, and each request keeps all brokers busy for a time that grows with it (perf/elections).
+// An election takes so many places of a request, so that 250 begin at a time. Elections are in no hurry, and each request keeps all brokers
+// busy for a time that grows with its size (perf/elections).
 static const uint32_t ELECTION_WEIGHT = NODE_HAND_OVERS_MAX / 250;
-enum { GATHER_MS = 10 };   // partitions that drain within that time share a request
-enum { REPORT_MS = 1000 }; // the controller takes ten times that without a request for silence
-enum { BLOCKED_MS = 500 }; // for which a stop waits for a reactor beyond that one's own limit
-enum {
-    POLL_NS = 500,
-    REST_NS = 20000
-}; // for each partition, between two passes: for hand-overs; for a slow disk
+enum { GATHER_MS = 10 }; // partitions that drain within that time share a request
+// The interval of the reports. The controller takes a leader for unresponsive after ten times as long without a request.
+enum { REPORT_MS = 1000 };
+// A shutdown waits so much longer than a hand-over's own limit, for a reactor that is blocked.
+enum { BLOCKED_MS = 500 };
+// The pause between two passes grows by so much for each partition: POLL_NS for any pass, REST_NS for passes that look at a slow disk.
+enum { POLL_NS = 500, REST_NS = 20000 };
 
+// What one pass over the partitions has found.
 struct pass {
     struct replicator *x;
-    uint32_t room; // so many more may begin
-    uint64_t partitions, due;
+    uint32_t room;            // places left in the next request, for hand-overs that begin now
+    uint64_t partitions, due; // partitions visited; monotonic ns at which the next pass is due
+    // Whether any partition: is draining; drains for a failure or a shutdown; is ready for its request; leads on a slow disk, of which the
+    // quorum is alerted; could not begin for lack of `room`; has a hand-over that the controller asked for.
     bool draining, failing, ready, alerts, lacks_room, asked;
 };
 
+// Schedules a pass for `when` (monotonic ns), unless an earlier one is scheduled.
 static void look_at(struct replicator *x, uint64_t when)
 {
     struct hand_overs *h = &x->hand_overs;
@@ -41,6 +54,7 @@ struct request {
     struct replicator *x;
 };
 
+// Adds a partition whose request is due. One request has only hand-overs of the same kind; the others wait for the next.
 static void collect(void *request, struct part *p)
 {
     struct node_hand_overs *q = request;
@@ -58,6 +72,7 @@ static void collect(void *request, struct part *p)
                                            .partition_epoch = h->partition_epoch};
 }
 
+// Adds a postponed hand-over to the report, with the follower that held it up.
 static void collect_postponed(void *request, struct part *p)
 {
     struct node_hand_overs *q = request;
@@ -68,6 +83,8 @@ static void collect_postponed(void *request, struct part *p)
             (struct node_postponement){{*log_topic_id(l), log_partition(l)}, follower};
 }
 
+// Sends the request, and cancels the hand-overs that were refused. If the controller does not support resignations (a leader's request to
+// leave the ISR), none is tried again until there is a new controller.
 static void ask_fiber(void *request)
 {
     struct replicator *x = ((struct request *)request)->x;
@@ -86,6 +103,7 @@ static void ask_fiber(void *request)
     repl_fiber_ends(x);
 }
 
+// Starts a request. It can alert the quorum to a slow disk, send the hand-overs that are ready, and report those that wait.
 static void ask(struct replicator *x, bool alerts, bool sends, bool reports)
 {
     struct request *r = must_calloc(1, sizeof(*r));
@@ -101,6 +119,7 @@ static void ask(struct replicator *x, bool alerts, bool sends, bool reports)
 }
 
 // ---- the timer --------------------------------------------------------------------------------------------------------------
+// Returns why this partition should begin a hand-over, if it should: for a slow disk, or at the controller's request.
 static enum hand_over_cause planned_cause(struct pass *s, const struct part *p)
 {
     const struct replicator *x = s->x;
@@ -138,7 +157,8 @@ static void visit(void *pass, struct part *p)
     s->ready |= hand_over_request_is_due(p);
 }
 
-// The node waits for these two before it gives leaderships away.
+// Publishes whether this reactor still drains for a failure or a shutdown, and when it has finished for the shutdown. The node waits for
+// these two counters before it gives leaderships away.
 static void publish(struct replicator *x, bool drains)
 {
     struct hand_overs *h = &x->hand_overs;
@@ -151,7 +171,8 @@ static void publish(struct replicator *x, bool drains)
     }
 }
 
-// Without reports the controller would take a leader whose partitions are queued or postponed for a silent one.
+// Whether it is time to report that requested hand-overs are queued or postponed. Without such reports the controller would take this
+// leader for unresponsive.
 static bool report_is_due(struct hand_overs *h, struct pass *s, uint64_t now)
 {
     if (!s->asked || SL_CANARY(POSTPONEMENT_UNREPORTED)) {

@@ -1,15 +1,18 @@
-// A batch above the limit of a fetch comes whole, so a node's many fetchers could each hold one of any size. They take turns instead,
-// first come, first served: from the response's length until its records are written. The others leave theirs in the socket.
+// Bounds the memory that a node's replica fetchers take for large Fetch responses. A batch above a fetch's size limit comes whole, so each
+// of the many fetchers could hold one of any size. Instead they take *turns* in one budget, first come, first served. A turn lasts from
+// when the response's length is known until its records are written. A fetcher that waits leaves its response in the socket. A response
+// larger than the whole budget gets its turn when no other has one. Any thread may call these functions.
 //
-// The budget is as large as that of the pools (engine/log/segment/growth.h), but apart from it, because a holder waits for those to
-// grow. The fetcher limits the time of a turn, so no leader or disk that hangs can keep it.
+// The budget is as large as that for growing the pools (engine/log/segment/growth.h), but separate, because a fetcher waits for the pools
+// to grow during its turn. The fetcher limits the time of a turn, so a leader or disk that hangs cannot keep it.
 #include "engine/repl/repl_private.h"
 
 #include "engine/config/memory_plan.h"
 
 enum { KAFKA_RESPONSE_BYTES = 10 << 20 }; // the default of replica.fetch.response.max.bytes
 
-// The key itself says nothing, since it is often raised along with message.max.bytes. An eighth is for the partitions' headers.
+// A response is large if it exceeds both Kafka's default and the fetch window of the memory plan, plus an eighth for the partitions'
+// headers. The configured replica.fetch.response.max.bytes is no guide, since it is often raised along with message.max.bytes.
 void large_responses_init(struct large_responses *all, const struct config *cfg, uint32_t shards)
 {
     const struct memory_plan plan = memory_plan_of(cfg);

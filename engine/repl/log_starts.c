@@ -1,5 +1,9 @@
-// A follower on a full disk does not fetch, and a fetch is how it would learn of DeleteRecords, which may be what frees that disk.
-// So it asks its leaders for their log start offsets instead, which also makes them apply their retention at once.
+// Lets followers on a full disk learn their leaders' log start offsets. Such a follower does not fetch, and a fetch is how it would learn
+// of DeleteRecords, which may be what frees that disk.
+//
+// So while a log directory is full, a fiber sends ListOffsets for the earliest offset to each leader in turn, with a pause of a second
+// between rounds. That also makes the leaders apply their retention at once. The results go to the shard, which deletes what it can. A
+// failed request, a partition's error, and a result for an outdated leader epoch are ignored; the next round asks again.
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/sort.h"
@@ -15,17 +19,18 @@ typedef struct kp_list_offsets_request_list_offsets_partition out_part;
 
 enum { EVERY_MS = 1000, ASK_MS = 2000, OFFSET_EARLIEST = -2 };
 
+// One partition of a request.
 struct start {
     struct kp_str topic;
     struct sl_uuid topic_id;
     int32_t partition, leader_epoch;
 };
-// The partitions of one leader, sorted by topic and number.
+// The partitions to ask one leader about, sorted by by_name.
 struct starts {
-    const struct meta_image *img; // while they are collected
-    int32_t leader;
-    struct arena arena;
-    struct start *v; // NULL: they are counted
+    const struct meta_image *img; // valid only while they are collected, before the fiber suspends
+    int32_t leader;               // its broker id
+    struct arena arena;           // memory of the request and its response
+    struct start *v;              // NULL during the first pass, which only counts
     size_t n;
 };
 
@@ -46,6 +51,7 @@ static int by_name(const void *a, const void *b)
     return order ? order : (x->partition > y->partition) - (x->partition < y->partition);
 }
 
+// Counts or collects a partition, if s->leader leads it and its disk here is full or stalled.
 static void add(void *arg, struct part *p)
 {
     struct starts *s = arg;
@@ -62,7 +68,7 @@ static void add(void *arg, struct part *p)
     s->n++;
 }
 
-// False: there are none.
+// Collects the partitions and builds the request. Returns false if there are none.
 static bool collect(struct replicator *x, struct starts *s, struct kp_list_offsets_request *m)
 {
     replica_each(x->shard, add, s);
@@ -85,6 +91,7 @@ static bool collect(struct replicator *x, struct starts *s, struct kp_list_offse
     return true;
 }
 
+// Passes a leader's log start to the shard, with what the metadata says about this replica, unless the leader epoch has changed.
 static void learn(struct replicator *x, const struct start *asked, int64_t offset, int32_t epoch)
 {
     const struct meta_image *img = meta_image_get(x->r);

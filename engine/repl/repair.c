@@ -1,6 +1,12 @@
-// This file fetches the batches that replace a replica's damaged ones (engine/shard/replication/damage.h). It takes one
-// partition of a reactor at a time, over its own connections, so that the fetcher's other partitions do not
-// wait.
+// Fetches from other replicas the batches that replace a replica's corrupt ones. This file is only the network side, a repair_source;
+// engine/shard/replication/damage.h decides when to repair, and engine/log/clean/repair.h rewrites the segment.
+//
+// A reactor repairs one partition at a time, in a fiber with its own connections, so that the fetchers' other partitions do not wait. A
+// follower asks its leader with an ordinary Fetch (`fetch`). Any replica can also be asked for its copy under a special replica id
+// (`fetch_copy`), which is the only way for a leader.
+//
+// Errors of the network and of the other replica are mapped to the results that repair_source defines, and the caller decides on retries.
+// If the partition is closed or changes its role, the repair is cancelled and its connections are shut.
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/must.h"
@@ -11,14 +17,15 @@
 
 #include <stdlib.h>
 
-enum { COPY_WAIT_MS = 100 }; // for records that are in the remote store
+// How long another replica may wait for records that it has to get from the remote store.
+enum { COPY_WAIT_MS = 100 };
 
 struct repair {
-    struct repair_source source;
+    struct repair_source source; // the callbacks, and the partition's other replicas
     struct replicator *x;
-    struct part *part;   // until the source is cancelled
+    struct part *part;   // must not be used once source.cancelled is set
     struct arena arena;  // of one response
-    struct peer peers[]; // one for each of source.replicas
+    struct peer peers[]; // a connection for each of source.replicas
 };
 
 static struct peer *peer_of(struct repair *r, int32_t broker)
@@ -29,7 +36,8 @@ static struct peer *peer_of(struct repair *r, int32_t broker)
     return NULL;
 }
 
-// Without a leader epoch in `part` it asks as SHARD_REPAIR_READER. 0, with *in valid until the next call, or -errno.
+// Fiber. Sends a Fetch for one partition to `broker`. If `part` has no leader epoch, it asks as SHARD_REPAIR_READER, which followers serve
+// too. Returns 0, with *in valid until the next call, or -errno.
 static int ask(struct repair *r, int32_t broker, struct kp_fetch_request_fetch_partition *part,
                const struct kp_fetch_response_partition_data **in)
 {
@@ -65,6 +73,8 @@ static int ask(struct repair *r, int32_t broker, struct kp_fetch_request_fetch_p
     return 0;
 }
 
+// Fetches from the leader as a follower. Returns 0 with the batches in *p and *n; -ENODATA if the leader cannot supply them; -ESTALE if the
+// logs diverge earlier; -ECANCELED if the leadership has changed; or another -errno.
 static int fetch_bytes(struct repair_source *source, int64_t offset, int32_t last_epoch, int32_t max_bytes,
                        const uint8_t **p, uint32_t *n)
 {
@@ -99,6 +109,8 @@ static int fetch_bytes(struct repair_source *source, int64_t offset, int32_t las
     }
 }
 
+// Implements repair_source.fetch. If the leader lacks the records, a *probe* follows: a fetch of DAMAGE_PROBE_BYTES at the next offset that
+// this replica has. From that a leader with a gap learns that a follower has a part of it (damage_probe.h).
 static int fetch(struct repair_source *source, int64_t offset, int32_t last_epoch, const uint8_t **p,
                  uint32_t *n)
 {
@@ -110,6 +122,8 @@ static int fetch(struct repair_source *source, int64_t offset, int32_t last_epoc
     return rc;
 }
 
+// Implements repair_source.fetch_copy. Returns 0 with batches, or with out->lacks_until, the first offset that the replica may have.
+// Returns -EAGAIN if its response proves nothing, or another -errno if there was none.
 static int fetch_copy(struct repair_source *source, int32_t broker, int64_t offset, struct repair_copy *out)
 {
     struct repair *r = SL_CONTAINER_OF(source, struct repair, source);
@@ -124,14 +138,14 @@ static int fetch_copy(struct repair_source *source, int32_t broker, int64_t offs
     if (rc)
         return rc;
     switch (in->error_code) {
-    case KERR_NONE: // without records its log ends there
+    case KERR_NONE: // without records, that replica's log ends before `offset`
         *out = (struct repair_copy){.p = in->records.p, .n = (uint32_t)SL_MAX(in->records.n, 0)};
         out->lacks_until = out->n ? 0 : INT64_MAX;
         return out->n || in->high_watermark <= offset ? 0 : -EAGAIN;
     case KERR_OFFSET_OUT_OF_RANGE:
         out->lacks_until = in->log_start_offset > offset ? in->log_start_offset : INT64_MAX;
         return 0;
-    case KERR_KAFKA_STORAGE_ERROR:
+    case KERR_KAFKA_STORAGE_ERROR: // its copy is corrupt too; the last stable offset says up to where
         *out = (struct repair_copy){.lacks_until = in->last_stable_offset, .damaged = true};
         return out->lacks_until > offset ? 0 : -EAGAIN;
     default:

@@ -1,4 +1,13 @@
-// This file starts and stops the service, and does its periodic work. See repl.h.
+// Starts and stops the replication service, which has one *replicator* on each reactor with shards, and does its periodic work (repl.h).
+//
+//   - In each turn of the reactor, on_flush looks for a new metadata image or a change of the broker's health. It then has roles.c make
+//     each partition a leader, a follower or idle.
+//   - Timers check followers' lag, journal the high watermarks, and publish which brokers are slow.
+//   - The shard's callbacks lead to fetcher.c, alter.c (ISR changes) and hand_overs.c (planned changes of leader).
+//
+// At a shutdown the leaders first hand their partitions over. When the network stops, replicated partitions become idle, and the service
+// ends with its last fiber. While the broker is *suspended*, which means that it acts as a fenced one because its roles may be out of date,
+// waiting requests are failed. Lack of memory after startup ends the process.
 #include "engine/repl/repl_private.h"
 
 #include <stdlib.h>
@@ -6,6 +15,7 @@
 enum { LOOK_MIN_MS = 10, WATERMARKS_AGAIN_MS = 50 };
 static const int64_t LONGEST_MS = INT32_MAX;
 
+// Returns a configured time in ns, but at least LOOK_MIN_MS and at most LONGEST_MS.
 static uint64_t interval(const struct replicator *x, enum cfg_key key)
 {
     int64_t ms = SL_MIN(cfg_int(x->cfg, key), LONGEST_MS);
@@ -27,6 +37,8 @@ void repl_fiber_ends(struct replicator *x)
 }
 
 // ---- by the clock -----------------------------------------------------------------------------------------------------------
+// The periodic check of one partition. A leader proposes to drop lagging followers, and a stale follower sends its consumers to the leader.
+// A replica with corrupt records asks to leave the ISR, or as a leader begins a repair that is due.
 static void check_lag(void *arg, struct part *p)
 {
     leader_check_lag(p);
@@ -65,6 +77,7 @@ static void note_watermark(void *arg, struct part *p)
     *(bool *)arg &= log_note_high_watermark(replica_log(p));
 }
 
+// Journals the high watermarks that have moved. If the journal has no room for some, it tries again soon.
 static void watermarks_due(struct timer *t)
 {
     struct replicator *x = SL_CONTAINER_OF(t, struct replicator, watermarks);
@@ -92,7 +105,8 @@ static void on_idle(struct replica_owner *o, struct part *p)
     fetcher_idle(p);
 }
 
-// While its image may be old (the broker is not registered yet, or is cut off) it names itself.
+// Returns the id of a replica that is out of the ISR, or -1 if all are in sync. While the image may be out of date (the broker is not
+// registered yet, or is suspended), it returns this broker's id.
 static int32_t on_out_of_sync(struct replica_owner *o, const struct part *p)
 {
     const struct replicator *x = SL_CONTAINER_OF(o, struct replicator, owner);
@@ -116,6 +130,7 @@ static void on_proposes(struct replica_owner *o)
         timer_set(x->r, &x->alter, reactor_now(x->r));
 }
 
+// A replica's request to leave the ISR, while a fiber passes it to the node.
 struct resignation {
     struct replicator *x;
     struct node_resignation what;
@@ -143,7 +158,8 @@ static void on_resigns(struct replica_owner *o, struct part *p, const char *why)
 }
 
 // ---- the service ------------------------------------------------------------------------------------------------------------
-// Connections and coordinators stop when their appends are answered, and no follower will come for those any more.
+// Stops the timers, and makes replicated partitions idle, which fails their waiting appends. Connections and coordinators stop only when
+// their appends have a response, and no follower will fetch those records any more.
 static void leave(struct replicator *x)
 {
     x->leaving = true;
@@ -161,7 +177,7 @@ static void suspend(void *arg, struct part *p)
     replica_suspend(p);
 }
 
-// Returns whether it has changed.
+// Applies a change of the broker's health: a suspension, or a full directory. Returns whether there was a change.
 static bool follow_health(struct replicator *x)
 {
     uint32_t version = x->all->health->version;

@@ -1,4 +1,12 @@
-// This file derives the roles of this reactor's partitions from a metadata image.
+// Gives each partition of this reactor the role that the metadata image has for it. This runs for all partitions at each new image or
+// change of the broker's health, and for a single one when its shard asks.
+//
+//   - A leader gets its epochs, its replicas and its settings (engine/shard/replication/replica.h). That includes whether the controller
+//     has asked for a *hand-over*, a planned transfer of the leadership.
+//   - A follower is added to a fetcher for its leader. It does not fetch while its disk is full or stalled.
+//   - Any other replica *rests*: it is idle, and serves nobody. That is so until the broker is registered and the metadata names the
+//     replica's directory, while this copy is not known to be the replica, while the partition has no leader, and for a replicated
+//     partition at the end of a shutdown.
 #include "engine/repl/repl_private.h"
 
 #include "engine/meta/node_flags.h"
@@ -11,10 +19,11 @@
 #include <stdlib.h>
 #include <string.h>
 
+// Up to so many replicas are listed on the stack.
 enum { PEERS_FEW = 8 };
 
 // ---- throttles --------------------------------------------------------------------------------------------------------------
-// 0: no limit.
+// Returns the configured throttle in bytes a second, or 0 for no limit.
 static uint64_t throttled_rate(const struct meta_image *img, enum cfg_key key)
 {
     int64_t rate = cfg_int(img->config, key);
@@ -35,7 +44,8 @@ static uint64_t rack_of(const struct meta_broker *b)
     return b && b->rack ? shard_rack(b->rack, strlen(b->rack)) : 0;
 }
 
-// Eligible as the controller judges it: each proposal that it refuses for that costs a record.
+// Describes another replica to the leader. `eligible` follows the controller's rule for joining the ISR, because each proposal that the
+// controller refuses for that reason costs a record in the metadata log.
 static struct replica_peer peer_of(const struct meta_image *img, const struct meta_partition *mp,
                                    uint32_t index)
 {
@@ -53,6 +63,7 @@ static struct replica_peer peer_of(const struct meta_image *img, const struct me
                                              meta_dir_online(b, &mp->directories[index])};
 }
 
+// Whether the cluster has eligible leader replicas (KIP-966). The result is cached for each image.
 static bool has_elr(struct replicator *x, const struct meta_image *img)
 {
     if (x->elr_version != img->version + 1)
@@ -82,7 +93,8 @@ static bool hand_over_moves(const struct meta_partition *mp, uint32_t min_in_syn
     return in_sync >= min_in_sync && (added >= mp->removing_n || in_sync + mp->removing_n == mp->replicas_n);
 }
 
-// Only a leader sees who writes to a topic.
+// Whether to follow the controller's request for a hand-over. An automatic return to the preferred leader is ignored for a *fragile* topic,
+// whose producers can lose records at a change of leader. That is decided here, because only a leader sees who writes to a topic.
 static bool hand_over_asked(struct replicator *x, const struct meta_topic *t, const struct meta_partition *mp)
 {
     if (mp->hand_over == META_HAND_OVER_RETURN)
@@ -117,6 +129,8 @@ static void lead(struct replicator *x, struct part *p, const struct meta_topic *
         free(peers);
 }
 
+// Makes the replica a follower, and updates its fetcher's entry. If it has just handed its leadership over, the waiting appends that the
+// new ISR has are acknowledged first.
 static void follow(struct replicator *x, struct part *p, const struct meta_topic *t, int32_t partition)
 {
     const struct meta_partition *mp = &t->partitions[partition];
@@ -125,7 +139,7 @@ static void follow(struct replicator *x, struct part *p, const struct meta_topic
     if (hand_over_is_pending(p) && mp->isr_n >= (uint32_t)t->config->min_insync_replicas && !mp->elr_n)
         hand_over_complete(p, mp->leader_epoch, mp->partition_epoch, mp->isr, mp->isr_n);
     replica_follow(p, mp->leader_epoch);
-    // A fetch would bring it back into the ISR: an idle partition is caught up without a write.
+    // On a full or stalled disk a fetch would bring the replica back into the ISR, since an idle partition catches up without a write.
     if (!replica_disk_is_healthy(p) && !SL_CANARY(SICK_DISK_REJOINS)) {
         fetcher_remove(p);
         return;
