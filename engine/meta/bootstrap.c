@@ -1,6 +1,6 @@
 // Writes the first records of a new metadata log, as one metadata transaction. They finalize the feature levels: those that Kafka's
-// format tool left in the directory, or else the initial levels of features.c. A new cluster also gets eligible leader replicas, and
-// with them a cluster-wide min.insync.replicas.
+// format tool left in the directory, or else the initial levels of features.c. In the latter case a cluster also gets eligible leader
+// replicas. Whenever that feature is on, a cluster-wide min.insync.replicas is written too.
 //
 // An error of the append is returned to the caller, as -errno.
 #include "engine/meta/meta_private.h"

@@ -30,7 +30,7 @@ enum {
     PARTITION = 384,
     ASSIGNMENT = 64,    // a replica's entry in its partition's lists, on every node
     REPLICA = 3456,     // on its broker: a log that has been written to, with its active segment
-    REPLICATION = 1024, // added if it has other replicas: its state of them, and its fetches
+    REPLICATION = 1024, // added for a replicated partition: state of the other replicas, and fetches
     RESOURCE = 256,     // a broker, group or metrics subscription that has configs
     CONFIG = 128,
     CONFIG_VALUE = 32, // counted at least, so that changing a number is never growth

@@ -1,8 +1,8 @@
 // Validates the topic setting sluice.mirror, which marks a topic as the copy of one in another cluster (mirror_topic.h).
 //
 // The setting can be given only when the topic is created, and must be a legal mirror name. Afterwards the only change is a *promotion*
-// to an ordinary topic: setting it to "promote:NAME", with the mirror's own name, removes it. A request that does not name the key
-// keeps it. Everything else is refused, with a message for the client.
+// to an ordinary topic: setting it to "promote:NAME", with the mirror's own name, removes it. A request that does not name the key, or
+// repeats its value, keeps it. Any other change is refused, with a message for the client.
 #include "engine/meta/mirror_topic.h"
 
 #include "engine/base/canary.h"

@@ -127,8 +127,8 @@ struct image *successors_amend(struct successors *s, const struct image *img)
         struct meta_partition *p =
             &own_partitions(copy, topics, meta_find_topic_id(&img->pub, &x->topic_id))[x->partition];
         SL_ASSERT(x->next.leader != img->pub.node_id);
-        if (p->partition_epoch >=
-            x->next.partition_epoch) // a response and the metadata log have both named one
+        // A response and the metadata log may both have named a successor. The later partition epoch wins.
+        if (p->partition_epoch >= x->next.partition_epoch)
             continue;
         p->leader = x->next.leader;
         p->leader_epoch = x->next.leader_epoch;

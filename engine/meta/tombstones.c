@@ -1,15 +1,17 @@
 // Removes deleted topics from the remote store of tiered storage. tombstones.h has the rules and the file's format.
 //
-// Each deleted topic has a *note*, kept in memory and in a local file. A *tombstone* is an empty object in the store that marks the
-// topic as deleted. A *hold* (engine/log/tier_holds.h) suspends deletions because the store has, or may have, *another history* of a
-// partition: objects with leader epochs that this broker never saw, as when it is a restored backup beside the original (T23).
+// Each deleted topic has a *note*, kept in memory and in a local file. A *tombstone* is an empty object in the store that marks the topic
+// as deleted. A *hold* (engine/log/tier_holds.h) suspends deletions because the store has, or may have, *another history* of a partition:
+// objects with leader epochs that this broker never saw, as when it is a restored backup beside the original (T23). A hold is *shown*, or
+// confirmed, once a listing has had such an object. It then stops all deletions; until then it stops only those of its topic.
 //
 // One fiber runs a round every remote.log.manager.task.interval.ms:
 //
 // 1. Now and then it lists the tombstones, and adds notes for those that others wrote.
 // 2. It checks the holds against the store, and ends those that no longer apply.
-// 3. For each note it writes the tombstone. After the delete delay it *sweeps*: it lists and deletes the topic's objects.
-// 4. Sweeps repeat with growing pauses, for late uploads. An empty one after seven days removes the tombstone and the note.
+// 3. It writes the tombstones that are due (enum state). After the delete delay it *sweeps*: it lists and deletes the topic's objects.
+// 4. Sweeps repeat with growing pauses, for late uploads. An empty one after seven days removes the tombstone and the note. A note that
+//    never needed a tombstone goes after an hour by default.
 //
 // An error of the store or of the file is logged, and a later round tries again. No round runs until the file has been read. Everything
 // runs on the controller's reactor. Only the fiber removes notes, so it may keep a pointer to one across a request.

@@ -9,8 +9,9 @@
 // Nothing is deleted in these cases:
 // - The metadata has the topic: a backup may have brought it back, or a tombstone may name the wrong id.
 // - The store's catalog says that the topic belongs to another cluster with the same cluster id (T16).
-// - The store has leader epochs of a partition that this broker never saw, so that it may be a copy of the real owner (T23). Such a
-//   *hold* also keeps tombstones from being written. The fiber stores the holds, and checks those without an open log.
+// - For any partition, the store has objects of leader epochs that this broker never saw. The broker may then be a restored copy, and the
+//   objects those of the original (T23). That causes a *hold*, which stops all deletions and tombstones. The fiber stores the holds, and
+//   checks those without an open log.
 //
 // The file, TOMBSTONES_FILE beside the metadata log's directory, has a line for each topic:
 //   STATE TIME TOPICID NAME     TIME: of the note, in ms since 1970; STATE: a letter, enum state in tombstones.c

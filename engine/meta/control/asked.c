@@ -4,9 +4,9 @@
 // Normally that request soon comes, and the entry is dropped. A leader that needs longer reports every second what it waits for, which
 // asked_obstacle explains to the operator.
 //
-// A leader that sends heartbeats but no report is *silent*. After about 5 s the controller writes its request again, and after about 10
-// s it changes the leader anyway, which may lose records written with acks=1. It does so only for an operator's election or a
-// reassignment that removes the leader, and only if the successor is in sync and sends heartbeats.
+// A leader that sends heartbeats but no report is *silent*. After about 5 s the controller writes its request again, and after about 10 s
+// it changes the leader anyway, which may lose records written with acks=1. It does so only for an operator's election or a reassignment
+// that removes the leader, and only if the successor is in sync and sends heartbeats.
 //
 // This state is only in memory. A new controller counts from zero, so a change then waits longer, and never goes ahead sooner.
 #include "engine/meta/control/control_private.h"

@@ -3,20 +3,20 @@
 //
 // - After an outage the first broker to return leads everything. Such a partition is *displaced*, and goes back to its preferred leader
 //   as soon as that is in sync, once.
-// - A restarted broker is *owed* its leaderships, and gets them once it has been in all its ISRs for SETTLED_NS. A new controller
-//   cannot tell who has restarted, so it treats all brokers that way. A broker that restarts again within one interval is not owed
-//   them.
+// - A restarted broker is *owed* its leaderships, and gets them once it has been in all its ISRs for SETTLED_NS. A new controller cannot
+//   tell who has restarted, so it treats all brokers that way. A broker that restarts within one interval of getting them back is not
+//   owed them again. Each such restart begins that interval anew.
 //
 // A leader that leaves the ISR while its broker keeps running is *distrusted*: automatic elections pass that broker over for one
-// leader.imbalance.check.interval.seconds, doubled with each repetition up to 16. So leaders do not flap. All this state is only in
-// memory.
+// interval, doubled with each repetition up to 16 intervals. So leaders do not flap. The interval is
+// leader.imbalance.check.interval.seconds. All this state is only in memory.
 #include "engine/meta/control/control_private.h"
 
 #include "engine/base/must.h"
 #include "engine/base/time_units.h"
 
-// A broker that fetches may still be unreachable for others: DNS caches may keep its old address this long, and clients back off for 10
-// s.
+// A broker that fetches may still be unreachable for others: DNS caches may keep its old address this long, and clients back off for ten
+// seconds.
 static const uint64_t SETTLED_NS = 30 * SECOND;
 
 // Notes a leadership that is being returned, a leader that has resigned, and a partition that has become displaced.

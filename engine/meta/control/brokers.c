@@ -2,7 +2,7 @@
 // metadata records to a decision, which control.c commits. Heartbeats take a broker through these states (KIP-631):
 //
 //   fenced ──caught up──► serving ──WantShutDown──► shutting down ──the others know its successors──► fenced
-//      ▲─────────────────────┘ WantFence, or silence
+//      ▲─────────────────────┘ WantFence, or an expired session
 //
 // Each change of state also updates the leaders and ISRs of the broker's partitions (change.c). A heartbeat extends the session, and
 // reports offline and cordoned log directories. A broker whose directories are all offline is fenced. A request whose broker epoch is
@@ -70,7 +70,7 @@ static registration_change change_of(const struct meta_broker *b)
 }
 
 // The partitions' records come first, so that nobody sees a fenced broker lead if the decision takes several batches. `lingers`: the
-// broker goes on responding to clients for a moment at the end of its controlled shutdown.
+// broker is shutting down but still responds to clients for a moment, so the others keep listing it in Metadata responses.
 static void fence_broker(struct decision *d, int32_t id, bool lingers)
 {
     struct meta_broker *b = broker_edit(d, id);

@@ -8,8 +8,8 @@
 // 4. A leader that is in the ISR stays. Otherwise the first usable replica in the ISR leads or, if that is empty, the first in the ELR.
 // 5. Without such a candidate a sole replica leads again. For other partitions recovery.c decides on an unclean election.
 //
-// A partition also stays without a leader while its last leader restarts, and rather than depend only on a *silent* broker, one that
-// has sent no heartbeat lately.
+// In two cases a partition gets no leader although it has a candidate. One is that its last leader is restarting. The other is that a
+// *silent* broker, which has sent no heartbeat lately, would become the only replica that can be elected.
 //
 // Invariant, without unclean elections: every member of the ISR and the ELR has every record below the high watermark, and nobody else
 // leads. The ELR (eligible leader replicas, KIP-966) holds the replicas that left the ISR while it was too small for the high watermark
@@ -157,8 +157,8 @@ static void complete_reassignment(struct change *c)
     c->adding = c->removing = NOBODY;
 }
 
-// Returns the new ELR. It is empty while the ISR is large enough. Otherwise it has the old ELR and the old ISR, except for members of
-// the new ISR, removed replicas, and a replica that has lost records.
+// Returns the new ELR. It is empty while the ISR is large enough, after an unclean election, and without the ELR feature. Otherwise it
+// has the old ELR and the old ISR, except for members of the new ISR, removed replicas, and a replica that has lost records.
 static struct ids eligible(const struct change *c)
 {
     struct ids replicas =

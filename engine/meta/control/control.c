@@ -46,7 +46,7 @@ struct control {
     uint64_t watch_at;                  // when rule_watch_hand_overs is due
     uint64_t return_at;                 // when rule_return_leaderships is due
     int32_t crashed;                    // the last broker that was fenced before its session ended
-    uint64_t crash_hold_until; // no other broker is fenced early before this, unless that one is back
+    uint64_t crash_hold_until; // no other broker is fenced early before this, unless `crashed` is back
     int64_t restored_at;       // the metadata offset at which displaced partitions were last checked
 };
 

@@ -27,7 +27,7 @@ struct log_position {
 struct log_report {
     int32_t broker;
     int64_t broker_epoch; // of the broker's registration when it was queried
-    int32_t leader_epoch; // the partition's epoch when it was queried, which has no leader
+    int32_t leader_epoch; // the partition's epoch at the time of the query; nobody leads in it
     bool has_end;         // by[BY_LAST_EPOCH].end is valid, even if its epoch is not
     struct log_position by[LOG_MEASURES];
     int64_t high_watermark; // may lag; 0 if it is not known

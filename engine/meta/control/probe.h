@@ -1,7 +1,7 @@
 // Probes let the controller fence a crashed broker before its session expires. A broken heartbeat connection proves nothing, since the
 // controller's own network may be at fault. It only makes the broker a *suspect*, whose listener is then probed. The broker is *gone*
-// when it refuses two connections in a row, at an address where this process has reached it before. A host that is down or unreachable
-// refuses nothing, so its broker is left to the session timeout.
+// when it refuses two connections in a row, at an address where this controller has reached it in its present broker epoch. A host that
+// is down or unreachable refuses nothing, so its broker is left to the session timeout.
 //
 // Standby controllers connect to the brokers too, so that refusals count as soon as they take over. Runs on the controller's reactor.
 #ifndef SLUICE_ENGINE_META_CONTROL_PROBE_H

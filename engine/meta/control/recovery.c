@@ -1,7 +1,8 @@
 // Unclean leader elections (KIP-966's unclean recovery). If a partition has no usable in-sync or eligible (ELR) replica, the replica
 // with the most complete log wins. recovery_elect distinguishes these cases:
 //
-// 1. All members of the ISR and the ELR are back after a crash with write caching, and may lack cached records. The longest log wins.
+// 1. Unclean elections are off, and all members of the ISR and the ELR are back after a crash with write caching, and may lack cached
+//    records. The longest log wins.
 // 2. An operator has named the leader in sluice.unclean.leader.
 // 3. The topic or an ElectLeaders request allows an unclean election. The most complete running replica wins.
 // 4. Unclean elections are off, but some replica must have every committed record that is left (recovers_by_itself). Once all replicas
@@ -10,8 +11,8 @@
 // This file does no I/O. When it needs the replicas' log ends, it notes that in the decision and elects nobody. control.c has them
 // queried (log_survey.h), and runs the rule again with the results.
 //
-// If no case applies, or the logs may have diverged, the partition stays without a leader. Once all its brokers are running, an error
-// in the log tells the operator what to do.
+// If no case applies, or the logs may have diverged, the partition stays without a leader. If its ISR and ELR are empty and all its
+// brokers are running, an error in the log tells the operator what to do.
 #include "engine/meta/control/control_private.h"
 
 enum { TOPIC_NAME_MAX = 255, KEY_MAX = sizeof(int32_t) + TOPIC_NAME_MAX, LOGGED_MAX = 100 };
@@ -234,8 +235,8 @@ static bool recovers_by_itself(const struct change *c)
            (!p->last_known_elr_n && c->topic->config->min_insync_replicas > 1);
 }
 
-// Whether the reports bear recovers_by_itself out. All replicas must have responded, and with offsets, since sizes prove nothing. Fewer
-// than min.insync.replicas may be empty, unless all are, or all have reported a loss on a disk that is present.
+// Whether the reports confirm what recovers_by_itself assumes. All replicas must have responded, and with offsets, since sizes prove
+// nothing. Fewer than min.insync.replicas may be empty, unless all are, or all have reported a loss on a disk that is present.
 static bool has_all_records(const struct change *c, const struct ballot *b, const struct candidate *best)
 {
     uint32_t empty = 0;

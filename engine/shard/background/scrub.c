@@ -4,9 +4,9 @@
 // when the next *step* is due, and a short-lived fiber takes it: it checks one piece of one log. The pause after a step is proportional
 // to its cost. The *mark* is the position in the pass. It is saved to a file now and then, so that a restart continues there.
 //
-// A corrupt segment is reported for repair, and the pass goes on. A step that fails is retried for about a minute, and then its
-// partition is left to the next pass. If the file is missing or corrupt, the pass starts over. EIO on writing it takes the directory
-// offline.
+// A corrupt segment is reported for repair, and the pass goes on. A step that fails is retried for about a minute, and then its partition
+// is left to the next pass. If the mark's file is missing or corrupt at startup, the pass starts over. EIO on writing that file takes the
+// directory offline.
 #include "engine/shard/background/scrub.h"
 
 #include "engine/base/canary.h"

@@ -1,5 +1,5 @@
-// *Write-back* copies acknowledged records from memory to their segment files. Until then they are *dirty*: durable only in the
-// journal. A shard writes them rarely, in large pieces, and evenly, with worker fibers that take one log at a time.
+// *Write-back* copies appended records from memory to their segment files. Until then they are *dirty*, and only the journal makes them
+// durable. A shard writes them rarely, in large pieces, and evenly, with worker fibers that take one log at a time.
 //
 // The journal sets the pace. Each byte that it takes earns write-back some *credit*, and a log is written when there is credit for it.
 // So write-back has no bursts of its own, and on a saturated disk it gets its share in step with the commits. There are two accounts:

@@ -6,8 +6,9 @@
 // *probe*, a small synced write to a scratch file, tests the disk itself. In a cluster the directory is *full* as soon as a write finds
 // no space.
 //
-// An unhealthy directory may get no other writes, so one shard keeps probing it. It is healthy again after a *probation* without
-// trouble, which doubles with each quick relapse. Times are ns of the reactor's clock.
+// An unhealthy directory may get no other writes, so one shard keeps probing it. It is healthy again after a *probation* without trouble,
+// which doubles with each quick relapse. A probe counts as trouble if it takes stall_ns or, in a cluster, finds no space. Its other
+// errors are ignored. Times are ns of the reactor's clock.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/file_names.h"

@@ -1,9 +1,10 @@
 // The *ballast* is a preallocated file that reserves disk space for crash recovery, on XFS with reflinks.
 //
-// A new segment may overwrite the file of a deleted one (engine/log/reuse.h). If a copy shares that file's blocks, overwriting them
-// needs new space, although S8 wants space allocated before records are accepted. The records are acknowledged from the journal all the
-// same, and a start after a crash has to write them. So before a shard reuses files there, it makes a ballast as large as all that a
-// start can replay: its journal and its cache ring (the files of write caching). The start frees the ballast (store_free_space).
+// A new segment may overwrite the file of a deleted one (engine/log/reuse.h). If a copy shares that file's blocks, overwriting them needs
+// new space, although S8 wants space allocated before records are accepted. The records are acknowledged from the journal all the same,
+// and a start after a crash has to write them. So before a shard reuses files there, it makes a ballast as large as all that a start can
+// replay: its journal and its cache ring (the files of write caching). The start frees the ballast, with all else in the journal's
+// directory that does not belong to the last run (store_free_space).
 //
 // The ballast grows with the journal, and is removed when space is short and no reused segment is left. If it does not fit, a warning
 // is logged and it is tried again later; without one no file is reused. EIO takes the log directory offline.
