@@ -56,8 +56,9 @@ static bool falls_behind(struct followed *t, int64_t offset, bool responded)
     return !t->patience;
 }
 
-// Also updates the estimate of bytes for each offset. After a switch to the ordinary fetcher, all that has arrived at the leader since the
-// last response becomes one commit there. So a replica switches only if that response is recent.
+// Decides whether the replica changes its fetcher, and updates the estimate of bytes for each offset. After a switch to the ordinary
+// fetcher, all that has arrived at the leader since the last response becomes one commit there. So a replica switches only if that response
+// is recent.
 bool catch_up_must_switch(struct followed *t, int64_t offset)
 {
     uint32_t received = t->received;

@@ -115,8 +115,8 @@ static bool await_commit(struct followed *t, const struct follower_position *at)
     return true;
 }
 
-// Shortens the request's wait in the same steps while the log start is below the leader's. DeleteRecords waits until a fetch reports the
-// new log start, which needs a write here first.
+// Shortens the request's wait, in the same steps as await_commit, while the log start is below the leader's. DeleteRecords waits until a
+// fetch reports the new log start, which needs a write here first.
 static void await_start(struct followed *t, const struct follower_position *at)
 {
     if (at->log_start < t->leader_start)
@@ -311,9 +311,9 @@ static void take_divergence(struct followed *t, const in_part *in)
     follower_diverged(t->part, in->diverging_epoch.epoch, end);
 }
 
-// Whether the log has to be discarded, because it ends exactly at the leader's log start with records above its high watermark. The leader
-// has no epochs there, so it reports no divergence. It has deleted those offsets either way, but the producer state here would remember
-// batches that may never have been committed.
+// Whether a replica that cannot be elected has to discard its log, because that ends exactly at the leader's log start with records above
+// its high watermark. The leader has no epochs there, so it reports no divergence. It has deleted those offsets either way, but the
+// producer state here would remember batches that may never have been committed.
 static bool ends_unverified(const struct followed *t, int64_t leader_start)
 {
     struct log_ends e;

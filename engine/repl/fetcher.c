@@ -1,14 +1,16 @@
 // A fetcher replicates a set of follower partitions from one leader, with one fiber and one connection. It exists as long as it has
-// partitions. Replicas that are far behind have separate *catch-up* fetchers (catch_up.c). In each round the fetcher does this:
+// partitions. Replicas that are out of the ISR and below the high watermark have separate *catch-up* fetchers (catch_up.c). In each round
+// the fetcher does this:
 //
 //   1. It connects if need be, and sends a Fetch. fetch_request.c builds the request and applies the response.
-//   2. It appends the records straight from the receive buffer, so that all partitions of a response share one commit group.
+//   2. It appends the records straight from the receive buffer, for all partitions at once, so that they can share one commit group.
 //   3. It waits until they are durable, because the next request's offsets acknowledge them. Partitions with write caching do not wait for
 //      the disk.
 //
 // No partition holds up the others for long. One that is slow, or is being truncated, is left out of the next requests, which then wait
-// only briefly at the leader. Such a partition needs a copy of its records, so the fetcher waits longer for a large response or for
-// catch-up work. A large response also waits for its *turn*, a share of the memory that all fetchers have for those (large_responses.c).
+// only briefly at the leader. Such a partition needs a copy of its records, so the fetcher first waits for the disk: for 50 ms, or for 5 s
+// with a large response or catch-up work. A large response also waits for its *turn*, a share of the memory that all fetchers have for
+// those (large_responses.c).
 //
 // If the connection fails, the leader sends nothing for replica.socket.timeout.ms, or the response is refused or malformed, the fetcher
 // backs off for up to replica.fetch.backoff.ms, and tries again with a new fetch session. It never gives up by itself.

@@ -7,8 +7,8 @@
 //   2. It advances each hand-over, also while a request is under way.
 //   3. It sends one request at a time to the controller, for the partitions that have drained.
 //
-// A request without a definite result is repeated, and one that is refused cancels that hand-over. If a partition does not drain within 3
-// s, its hand-over is postponed, unless the cause is a failure or a shutdown. While requested hand-overs wait, a report goes to the
+// A request without a definite result is repeated, and one that is refused cancels that hand-over. If a partition does not drain within
+// 3 s, its hand-over is postponed, unless the cause is a failure or a shutdown. While requested hand-overs wait, a report goes to the
 // controller every second, so that it does not replace this leader as unresponsive.
 #include "engine/repl/repl_private.h"
 
@@ -33,8 +33,8 @@ struct pass {
     struct replicator *x;
     uint32_t room;            // places left in the next request, for hand-overs that begin now
     uint64_t partitions, due; // partitions visited; monotonic ns at which the next pass is due
-    // Whether any partition: is draining; drains for a failure or a shutdown; is ready for its request; leads on a slow disk, of which the
-    // quorum is alerted; could not begin for lack of `room`; has a hand-over that the controller asked for.
+    // Whether any partition: is draining; drains for a failure or a shutdown; is ready for its request; leads on a slow disk, of which this
+    // node is alerted; could not begin for lack of `room`; has a hand-over that the controller asked for.
     bool draining, failing, ready, alerts, lacks_room, asked;
 };
 
@@ -84,7 +84,7 @@ static void collect_postponed(void *request, struct part *p)
 }
 
 // Sends the request, and cancels the hand-overs that were refused. If the controller does not support resignations (a leader's request to
-// leave the ISR), none is tried again until there is a new controller.
+// leave the ISR), no hand-over for a slow disk begins until there is a new controller.
 static void ask_fiber(void *request)
 {
     struct replicator *x = ((struct request *)request)->x;
@@ -103,7 +103,8 @@ static void ask_fiber(void *request)
     repl_fiber_ends(x);
 }
 
-// Starts a request. It can alert the quorum to a slow disk, send the hand-overs that are ready, and report those that wait.
+// Starts a request. It can send the hand-overs that are ready, and report those that wait. With `alerts` this node learns of a slow disk,
+// so that it resigns sooner if it is the active controller.
 static void ask(struct replicator *x, bool alerts, bool sends, bool reports)
 {
     struct request *r = must_calloc(1, sizeof(*r));

@@ -138,7 +138,7 @@ static int fetch_copy(struct repair_source *source, int32_t broker, int64_t offs
     if (rc)
         return rc;
     switch (in->error_code) {
-    case KERR_NONE: // without records, that replica's log ends before `offset`
+    case KERR_NONE: // without records, that replica's log ends at or before `offset`
         *out = (struct repair_copy){.p = in->records.p, .n = (uint32_t)SL_MAX(in->records.n, 0)};
         out->lacks_until = out->n ? 0 : INT64_MAX;
         return out->n || in->high_watermark <= offset ? 0 : -EAGAIN;

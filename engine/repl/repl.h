@@ -2,8 +2,8 @@
 //
 // There is one service on every reactor that has shards. It follows the metadata image by itself: in the turn in which its reactor gets a
 // new image, each open partition there becomes a leader, a follower or idle, as the image says. The service fetches for the followers, and
-// sends the leaders' ISR changes to the controller. It retries both after any failure. Partitions are opened and deleted by others
-// (SHARD_OPEN, SHARD_DELETE), before or after the image that names them.
+// sends the leaders' ISR changes to the controller. It retries both after a failure, unless the controller has refused a change for good.
+// Partitions are opened and deleted by others (SHARD_OPEN, SHARD_DELETE), before or after the image that names them.
 //
 // A standalone broker has no such service, and leads all of its partitions.
 #ifndef SLUICE_ENGINE_REPL_REPL_H

@@ -3,7 +3,7 @@
 // reactor. Times are monotonic ns of the reactor's clock.
 //
 // A *hand-over* is a planned change of leader, before which the partition *drains*: its followers get all its records. A *resignation* is a
-// replica's request to leave the ISR. A replica that is out of the ISR and far behind uses a separate *catch-up* fetcher.
+// replica's request to leave the ISR. A replica that is out of the ISR and below the high watermark uses a separate *catch-up* fetcher.
 #ifndef SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 #define SLUICE_ENGINE_REPL_REPL_PRIVATE_H
 
@@ -156,7 +156,7 @@ struct fetcher {
     struct list_node parts; // partitions that each request visits; those that got records last are at the end
     struct list_node parked;     // partitions that requests skip
     uint64_t unparked_at;        // when a request last visited all partitions
-    uint32_t following, awaited; // numbers of partitions that have not left, and whose appends it waits for
+    uint32_t following, awaited; // partitions that have not left; those whose appends it waits for
     // The longest wait of the next request at the leader, in ns, while a high watermark is missing or a new log start has to be reported.
     // UINT64_MAX: neither is the case.
     uint64_t commit_wait;
@@ -242,7 +242,7 @@ void catch_up_fill(const struct fetcher *f, struct kp_fetch_request *m);
 void large_responses_init(struct large_responses *all, const struct config *cfg, uint32_t shards);
 // Joins the queue. Returns true if the fetcher has left it, and may take `bytes`. Nobody is notified, so after false it has to poll.
 bool large_turn_take(struct large_responses *all, struct large_turn *t, uint32_t bytes);
-// Returns the fetcher's bytes, or leaves the queue. It may have neither.
+// Gives the fetcher's bytes back, or takes it out of the queue. It does nothing if the fetcher has no turn and does not wait.
 void large_turn_end(struct large_responses *all, struct large_turn *t);
 
 // repair.c

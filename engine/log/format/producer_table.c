@@ -199,8 +199,8 @@ struct producer_entry *producer_table_change(struct producer_state *s, int64_t p
     return producer_state_at(s, index);
 }
 
-// Returns memory after a removal. Otherwise each log that was once flooded with producers would keep memory that the limit on entries does
-// not count. If an allocation fails, the larger array or table stays.
+// Frees spare memory after a removal. Otherwise each log that was once flooded with producers would keep memory that the limit on entries
+// does not count. If an allocation fails, the larger array or table stays.
 static void shrink(struct producer_state *s)
 {
     free_unused_pages(s);

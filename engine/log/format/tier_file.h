@@ -23,13 +23,13 @@ enum { TIER_FILE_SLOT = 4096, TIER_FILE_BYTES = 2 * TIER_FILE_SLOT };
 struct tier_file {
     uint64_t sequence; // rises with each write, and selects the slot
     int64_t log_start; // the log start offset, including records that are only in the remote store
-    // A leader epoch. Objects in the remote store with a higher epoch are not of this log's history, as after a restore from a backup
+    // A leader epoch. Keys in the remote store with a higher epoch are not of this log's history, as after a restore from a backup
     // (T13). In a cluster that holds only when `halted`. Otherwise this is the last epoch whose records a *mark*, which is the store's note
     // of a log start, may expire without further evidence (T22).
     int32_t epoch;
     // The first local offset may lie above the log start. While this is false, the higher of the two counts as both.
     bool remote;
-    bool halted; // such a foreign object was found, so nothing is uploaded or deleted
+    bool halted; // only in a cluster: a key above `epoch` was found, so nothing is uploaded or deleted
     // The log was empty and continues from the remote store, and the filler batch that skips the lost offsets is not durable yet (T11).
     bool gap_due;
 };

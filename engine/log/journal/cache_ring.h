@@ -72,7 +72,8 @@ void cache_ring_destroy(struct cache_ring *ring);
 void ring_stream_init(struct ring_stream *s);
 
 // Whether a batch of `bytes` can enter the ring, now or after a wait for room. Returns false if the batch is too large, or the ring is
-// stalled, paused after an error, closing or without a file to write to, or the disk is full.
+// stalled, paused after an error, closing or without a file to write to. It also does so while the directory has borrowed from its reserve
+// for a full disk.
 bool cache_ring_takes(const struct cache_ring *ring, uint32_t bytes);
 // Whether such a batch fits now. After false, owner.changed follows. Until then smaller batches get no room either, so that they cannot
 // starve a large one.

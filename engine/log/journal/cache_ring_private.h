@@ -22,7 +22,7 @@ struct cache_ring {
     struct cache_ring_config cfg; // with the default filled in, and `bytes` aligned to RING_ALIGN
     // names the directory, the run and the shard, for file names and entries
     const struct journal_config *journal;
-    struct store *store;           // the log directory: whether it has failed, or is full
+    struct store *store;           // the log directory: whether it has failed, or is short of space
     struct cache_ring_owner owner; // the shard's callbacks
     struct fiber_cond changed; // broadcast when space is freed, a write ends, or a file is switched or closed
     struct ring_file files[2]; // the current file, and its predecessor or successor

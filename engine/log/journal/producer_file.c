@@ -119,7 +119,7 @@ static struct chunk *queue_room(struct producer_file *f)
     return c;
 }
 
-// Identifies the present file to a producer state, which tracks what that file has. A new file so gets all entries.
+// Identifies the present file to a producer state, which tracks the entries that the file has. A new file has none, so it gets them all.
 static struct producer_copy copy_of(const struct producer_file *f)
 {
     return (struct producer_copy){f, f->head.producer_file};

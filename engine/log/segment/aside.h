@@ -14,9 +14,9 @@ int aside_move(const char *from, const char *to);
 // The same for a directory that is to be deleted. If it cannot be renamed (overlayfs, or a full disk), it is removed at once.
 int aside_delete(const char *from, const char *to);
 
-// Marks a directory whose files are to be kept. A log that is set aside gets the same journal entry as a deleted one, a *fence* (S3). For
-// that, recovery would empty its directory: after a crash before the rename, or when the operator has renamed it back. So this mark has to
-// be durable before the fence. Recovery removes the mark from a log that it opens.
+// Marks a directory whose files are to be kept. A log that is set aside gets the same journal entry as a deleted one, a *fence* (S3).
+// Because of that fence, recovery would empty the directory: after a crash before the rename, or when the operator has renamed it back. So
+// this mark has to be durable before the fence. Recovery removes the mark from a log that it opens.
 int aside_mark_kept(const char *dir);
 int aside_is_kept(const char *dir); // returns 1 if the directory has that mark
 // Whether `name` is that of one of that mark's files. No I/O.

@@ -1,5 +1,5 @@
 // The settings of a log (log_config), the state that all logs of a shard share (log_env), and the part of a log that its segments can see
-// (log_home). Code in the layers below engine/log/log.h knows no more of a log than this. Only the shard's reactor uses these.
+// (log_home). Code in the layers below engine/log/log.h knows no more of a log than this. A log_env and its logs belong to one reactor.
 //
 // An *extent* is a buffer with a piece of a segment. The *tail* is the extents that appends have filled. They are *dirty* until write-back
 // has written them to the segment file, and *clean* afterwards. *Cold* records are those that are read from disk.

@@ -169,7 +169,7 @@ bool growth_admit(struct growth *g, uint64_t bytes, bool again)
     bytes = SL_MIN(SL_ALIGN_UP(bytes, (uint64_t)BUF_POOL_SLAB), g->most);
     bool admits = bytes <= (again && g->state == GROWTH_CLOSING ? g->bytes : growth_usable(g));
     if (!admits) {
-        // A pool that waits already grows only from its timer, because earlier batches may wait for owner->changed.
+        // A pool that is already in the queue grows only from its timer, because earlier batches may wait for owner->changed.
         bool waited = g->wanted > 0;
         g->wanted = SL_MAX(g->wanted, bytes);
         admits = !waited && grow(g);

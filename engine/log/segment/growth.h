@@ -69,8 +69,8 @@ void growth_init(struct growth *g, const struct growth_owner *owner, struct grow
                  struct log_env *env, struct buf_pool *pool);
 // Leaves the queue and returns all bytes to the budget. Call it before `g` is freed. `g` may be all zeros.
 void growth_destroy(struct growth *g);
-// Whether a batch that needs the pool to be `bytes` larger (at most g->most counts) may go ahead now. The pool grows if it can. `again`
-// says that this batch has been admitted before. After false the pool is in the queue, and owner->changed runs at its turn.
+// Whether a batch that needs `bytes` beyond the pool's own limit may go ahead now; `bytes` is capped at g->most. The pool grows if it can.
+// `again` says that this batch has been admitted before. After false the pool is in the queue, and owner->changed runs at its turn.
 bool growth_admit(struct growth *g, uint64_t bytes, bool again);
 
 // Returns the bytes beyond the pool's own limit that new batches may use.

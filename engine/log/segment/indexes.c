@@ -261,7 +261,8 @@ static int walk(struct build *b, uint32_t pos)
     int64_t last = -1, stored = b->tables.of[INDEX_OF_TIMES].count ? newest.offset : INT64_MIN;
     int rc = 0;
     for (; pos < s->size && !(rc = segment_scan_header(&b->scan, pos, &i)); pos += i.size) {
-        if (i.base_offset <= last && s->log->env->suspected) { // the offsets go back: do not index that
+        // A batch whose offset goes back is corrupt, and an index entry for it would confirm the wrong offset.
+        if (i.base_offset <= last && s->log->env->suspected) {
             rc = segment_suspect(s);
             break;
         }

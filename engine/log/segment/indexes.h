@@ -1,6 +1,7 @@
 // The offset index and the time index of one segment. Their files are read piecemeal, through the shard's cache (index_table.h).
 // Entries are hints, which the caller verifies at the batch that they point to (S10). A missing or corrupt file is rebuilt from the
-// batches. A *finished* segment is sealed, completely written and synced. The cache is *crowded* while unwritten entries take half of it.
+// batches. A *finished* segment is sealed, completely written and synced. The cache is *crowded* while unwritten entries take more than
+// half of it.
 //
 // Invariants:
 //   - The time index has the newest timestamp of all batches up to the last entry of the offset index. That holds for the entries

@@ -1,6 +1,6 @@
 // The state that a shard and a segment keep for the *reuse* of segment files: a new segment overwrites a file that retention has deleted,
-// because synced writes to blocks that exist already are faster. The deleted records must still be gone by a *deadline*. engine/log/reuse.h
-// has the rules.
+// because synced writes to blocks that were written before are faster than those to newly allocated ones. The deleted records must still be
+// gone by a *deadline*. engine/log/reuse.h has the rules.
 #ifndef SLUICE_ENGINE_LOG_SEGMENT_REUSE_ENV_H
 #define SLUICE_ENGINE_LOG_SEGMENT_REUSE_ENV_H
 
@@ -17,7 +17,7 @@ struct reuse_env {
     struct reuse_config cfg;
     struct list_node waiting; // deleted files of all logs that wait for reuse, by their deadlines
     uint64_t due; // monotonic ns; no reused segment has an earlier deadline. UINT64_MAX: none has any
-    // Monotonic ns at which disk space became short, which ends all deadlines. UINT64_MAX: space is not short.
+    // Monotonic ns at which disk space became short, from when on all deadlines count as passed. UINT64_MAX: space is not short.
     uint64_t short_since;
     // The log directory may have new stray partitions, whose reused files have to be cleaned (recover/reused.h).
     bool has_strays;

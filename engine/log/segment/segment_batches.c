@@ -1,9 +1,9 @@
 // Reads batch headers and bytes of a segment by position, from memory where it has them and otherwise from the file, and finds the
 // segment's first and newest timestamps. segment.h has the contract. Functions that may read the file run in a fiber.
 //
-// A header that is invalid or does not fit the segment, and a read that fails, make the segment *suspect*: the shard checks it in the
-// background, and repairs it if need be. The caller gets -EBADMSG, and the log directory stays online. During recovery nothing is marked,
-// and read errors are returned as they are.
+// A header that is invalid or does not fit the segment, and a read that fails with an I/O error, make the segment *suspect*: the shard
+// checks it in the background, and repairs it if need be. The caller gets -EBADMSG, and the log directory stays online. During recovery
+// nothing is marked, and read errors are returned as they are.
 #include "engine/log/segment/segment.h"
 
 #include "engine/base/canary.h"
