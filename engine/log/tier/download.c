@@ -5,11 +5,12 @@
 // chunks are read ahead.
 //
 // Chunks may take three quarters of the shard's memory for remote reads, and get it in the order of their arrival. A chunk that was read
-// to its end gives way as soon as its memory is needed. While others wait, an unfinished chunk gives way UNUSED_MS after its download, or
-// PAUSED_MS after its last use. An idle chunk is dropped after UNUSED_MS without use.
+// to its end gives way as soon as its memory is needed. While others wait, any other downloaded chunk gives way UNUSED_MS after its
+// download or PAUSED_MS after its last use, whichever is first. An idle chunk is dropped after UNUSED_MS without use.
 //
 // If the object is missing or corrupt, the fiber lists the partition again and makes a second attempt. A chunk that has failed stays in
-// the cache without its memory, so that fetches get the error. It is dropped FAILED_MS after that, and the next read tries again.
+// the cache without its memory, so that fetches get the error. It is dropped FAILED_MS after the first reader got the error, and the next
+// read tries again.
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/bytes.h"

@@ -1,6 +1,6 @@
 // Keeps a broker that may be a copy of another one from deleting the original's objects in the remote store (T23). A *hold*
-// (engine/log/tier_holds.h) names a partition of which the store has another history. While one exists, the broker deletes no object of
-// any topic.
+// (engine/log/tier_holds.h) names a partition of which the store has another history. While such a hold exists, the broker deletes no
+// object of any topic.
 //
 // tier_update_hold adds the log's hold when trust.c has found another history, and removes it when the store shows only the log's own.
 // After a broker's start, deletions also wait until each leader has checked the store once. If a leader keeps failing at that while the
@@ -13,7 +13,8 @@
 
 enum { WAIT_LEAST_MS = 5000 }; // the shortest wait for a leader that cannot check the store
 
-// `shown`: the store is known to have names with an epoch above `epoch`. Otherwise the hold only asks for a search for such names.
+// `shown`: the store is known to have names with an epoch above `epoch`. Otherwise the hold only delays the deletion of its own topic,
+// until a listing has searched for such names.
 static void put_hold(const struct tier *t, int32_t epoch, bool shown)
 {
     const struct log *l = t->log;

@@ -3,9 +3,9 @@
 //
 // tier_list runs one listing at a time for each log:
 //   1. It collects the names, and waits until the broker has verified that this is its own store (T17).
-//   2. It checks their leader epochs. An epoch that this log never had shows another history: the disk was restored from a backup, or a
-//      copy of the broker uses the store. Such names are left out, and the log *halts*: it uploads, removes and deletes nothing until the
-//      names are gone or trust.c resumes it (T13).
+//   2. It checks their leader epochs. An epoch above the highest that this log has had shows another history: the disk was restored from a
+//      backup, or a copy of the broker uses the store. Such names are left out, and the log *halts*: it uploads, removes and deletes
+//      nothing until the names are gone or trust.c resumes it (T13).
 //   3. It replaces the listed part of the table.
 //   4. After a full listing it restores a lost log start or lost epochs (start.c).
 //   5. It moves the log start as far as the marks say.
@@ -88,8 +88,9 @@ static bool repeats_epoch(const struct tier *t, const struct listing *x)
 }
 
 // Step 2. Sets *trusted to the highest epoch that a name of this log may have, and halts the log if a name has a higher one. A standalone
-// broker and a halted replica take that epoch from sluice.tier. Other replicas first wait for current metadata, since they may have
-// missed an election; without it this returns -EAGAIN. Only a full listing (`whole`) can end a halt.
+// broker and a halted replica take that epoch from sluice.tier. Other replicas take their leader epoch. If a name has a higher one, they
+// may have missed an election, so they wait for current metadata; without that this returns -EAGAIN. Only a full listing (`whole`) can end
+// a halt.
 static int check_listed_epochs(struct tier *t, const struct listing *x, bool whole, int32_t *trusted)
 {
     int32_t highest = x->highest;

@@ -5,7 +5,7 @@
 // local disk; the records between the two exist only in the store. The *tiered end* is the offset up to which the log is uploaded.
 // Background work that fails is logged and retried. Appends and local reads go on while the store is down, except as tier_is_ready says.
 //
-// Everything here runs on the shard's reactor. A function that takes a log needs tier_env_create to have been called for the log's
+// Everything here belongs to the shard's reactor. A function that takes a log needs tier_env_create to have been called for the log's
 // environment. It does not suspend unless its comment says "Fiber".
 #ifndef SLUICE_ENGINE_LOG_TIER_TIER_H
 #define SLUICE_ENGINE_LOG_TIER_TIER_H

@@ -6,13 +6,13 @@
 //   mark         an empty object: the records below its offset, of epochs up to its own, have expired
 //   local start  the first offset on the local disk, log.log_start. Clients see log_start_offset(), which may be lower
 //   tiered end   the offset that fitting objects reach from the local start without a gap
-//   halted       stopped for the operator, because the store has names with a leader epoch that this log never had (T13)
+//   halted       stopped for the operator, because the store has names with a higher leader epoch than this log has had (T13)
 //   round        a shard's check of all its tiered logs, once in remote.log.manager.task.interval.ms
 //   cuts         a log's count of truncations. What was learned under an earlier count is void
 //
 // A request to the store may take any time, so a fiber holds no lock of the log across a request (T15). It holds a reference to the
 // struct tier, and afterwards checks with tier_alive or tier_same that the log is still there and has not been truncated. All of this
-// belongs to the shard's reactor. Fields named *_at are in ns on that reactor's clock.
+// belongs to the shard's reactor. Times in fields named *_at are in ns on that reactor's clock.
 #ifndef SLUICE_ENGINE_LOG_TIER_TIER_PRIVATE_H
 #define SLUICE_ENGINE_LOG_TIER_TIER_PRIVATE_H
 
@@ -92,7 +92,7 @@ struct trust {
     // For a halted log: `ignored` is the last listed object that fits and is excluded only for its high epoch. `tried` is the last such
     // object that was compared with the log.
     struct tier_object ignored, tried;
-    bool has_all_marks; // the last listing has shown all marks, and its epochs could be judged
+    bool has_all_marks; // the last listing's epochs were checked, so only a halt can hide a mark
     bool marks_checked; // a listing had no mark of another history, so later marks are this cluster's
     bool mark_reported; // the error about a doubted mark was logged
 };
@@ -104,7 +104,7 @@ struct hold_state {
     int32_t epoch;  // the epoch in the hold that was last reported; INT32_MIN: none yet
     bool unseen;    // the log was opened at startup, and has yet to check the store
     bool awaited;   // the broker's deletions wait for that check
-    // When they stop waiting for a check that fails although the store responds; 0: not set.
+    // When the deletions stop waiting for a check that fails although the store responds; 0: not set.
     uint64_t give_up_at;
 };
 
@@ -143,12 +143,12 @@ struct tier {
     uint64_t marked_at;  // when the last mark was written
     // epochs.c
     bool epochs_checked; // the log's leader epochs were checked against its local batches
-    // They are checked again when the log reaches this epoch, which a batch had; INT32_MAX: never.
+    // The epochs are checked again when the log reaches this epoch, which a batch had; INT32_MAX: never.
     int32_t recheck_epoch;
     // list.c
     struct fiber_mutex listing; // allows one listing at a time
     struct shared_failure list_failure;
-    // Sorted by END; objects with an epoch that this log never had are left out (T13).
+    // Sorted by END; objects with a higher epoch than this log has had are left out (T13).
     struct tier_object *objects;
     struct listed_mark *marks; // sorted by offset, and filtered in the same way
     uint32_t objects_n, marks_n;
@@ -236,8 +236,8 @@ void tier_expect_late(struct tier *t);
 int tier_failed(const struct tier *t, int rc, const char *what, const char *why);
 
 // access.c
-// Takes the log's life_lock, the mutex for changes of its start and its segments, and enters its gate, so that a truncation or a deletion
-// waits for this fiber. Returns false, without either, unless tier_same(t, cuts).
+// Enters the log's gate, so that a truncation or a deletion waits for this fiber. Then takes life_lock, the mutex for changes of the log's
+// start and its segments. Returns false, without either, unless tier_same(t, cuts).
 bool tier_lock(struct tier *t, uint32_t cuts);
 void tier_unlock(struct log *l);
 // The caller holds life_lock. As tier_state_write and log_ensure_snapshot, but on a full disk they borrow space from the directory's

@@ -10,7 +10,8 @@
 // marks, a mark expires local records only up to the epoch in sluice.tier, or below an object that matches. A mark that asks for more is
 // *doubted*, and keeps a leader from writing to the store, with an alert.
 //
-// A log is *halted* if list.c has found names with epochs that it never had. It resumes if such an object proves to have its records.
+// A log is *halted* if list.c has found names with higher epochs than the log has had. It resumes if such an object proves to have its
+// records.
 #include "engine/log/tier/tier_private.h"
 
 #include <errno.h>

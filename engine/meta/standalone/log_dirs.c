@@ -1,5 +1,5 @@
 // A standalone broker records in its metadata log which log directory has each partition. It appends such records:
-//   - when a partition is created;
+//   - when a partition is created, if more than one directory is usable;
 //   - at startup, if recovery has found a partition in another directory, or has found it lost;
 //   - when a directory goes offline: its partitions lose their leader, and the broker's registration loses the directory;
 //   - when a partition is moved. That record is the one durable step that decides the move (S15).

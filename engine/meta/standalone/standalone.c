@@ -116,7 +116,8 @@ static int append(struct meta *m, const struct raft_record *v, uint32_t count)
     return rc;
 }
 
-// Offline directories and repairs go before waiting requests. Reopening partitions and trimming the log wait until no request does.
+// Offline directories and repairs go before waiting requests. Reopening partitions and trimming the log are done only when no request
+// waits (`idle`).
 static meta_task *next_task(const struct meta *m, bool idle)
 {
     const struct standalone *s = m->standalone;

@@ -57,7 +57,7 @@ int meta_restore_dir(const struct meta *m);
 // Completes metadata of which a part is lost, from the partitions in the log directories.
 int give_up_complete(struct meta *m, char *err, size_t cap);
 int give_up_end(const struct meta *m); // removes the operator's consent, so that a later loss needs a new one
-int snapshot_store(struct meta *m);    // write_snapshot.c: writes the snapshot file, without any checks
+int snapshot_store(struct meta *m);    // write_snapshot.c: writes the snapshot of m->image, without checks
 
 // ---- deletions.c, in the order of their calls
 void deletions_note(struct meta *m, const struct sl_uuid *topic); // call before a record removes the topic

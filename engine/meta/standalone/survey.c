@@ -6,8 +6,9 @@
 //   3. walk_log passes on the intact batches after the snapshot, in the order of their offsets, until one is missing.
 //   4. If they end below the committed end, metadata is lost, and `refuse` says which offsets and where.
 //
-// A corrupt snapshot is passed over for an older one. Corrupt bytes after the committed end are a torn write, and no error. With
-// accepts_loss the walk goes on after missing offsets, and only counts the gaps.
+// A corrupt snapshot is passed over for an older one. Corrupt bytes after the committed end are a torn write, and no error. But step 3 can
+// still raise that end, for an unreadable block or an intact batch after a gap. With accepts_loss the walk goes on after missing offsets,
+// and only counts the gaps.
 #include "engine/meta/standalone/survey.h"
 
 #include "engine/base/canary.h"
@@ -204,8 +205,9 @@ static bool journal_has(const struct walk *w, const struct batch_info *b)
     return false;
 }
 
-// Visits the batch if it continues the metadata. An intact batch after a gap shows that the missing offsets were committed, unless a
-// journal, or the loss of one, explains it. Returns 0, STOP or -errno.
+// Visits the batch if it continues the metadata. An intact batch after a gap shows that the missing offsets were committed. There are two
+// exceptions, in which a gap at the committed end only ends the walk: a journal exists, which alone says what was committed; or the
+// journal is lost, and the caller has not set accepts_loss. Returns 0, STOP or -errno.
 static int take_batch(struct walk *w, const struct batch_search *x, const uint8_t *p,
                       const struct batch_info *b)
 {

@@ -40,7 +40,7 @@ void tier_description_encode(const struct tier_description *d, struct sbuf *out)
 
 int tier_description_decode(const uint8_t *p, size_t n, struct tier_description *out)
 {
-    size_t ends = 0; // the NULs in the settings: two for each key and value
+    size_t ends = 0; // the NULs in the settings: one after each key, and one after each value
     if (n < HEADER || n > DESCRIPTION_MAX || memcmp(p, MAGIC, strlen(MAGIC)) != 0)
         return -EBADMSG;
     if (be16_load(p + 8) != VERSION)

@@ -74,9 +74,9 @@ bool catalog_has_claim(const struct tier_catalog *c, const struct sl_uuid *owner
 const struct catalog_entry *catalog_find(const struct tier_catalog *c, const struct sl_uuid *id);
 
 typedef bool (*catalog_has_topic_fn)(const void *arg, const struct sl_uuid *id);
-// Returns the OWNER of the caller's cluster, or zero if the catalog has none. An owner qualifies if it is `remembered`, or is derived
-// from or has described a topic for which `has` returns true. Two brokers that claim a folder at the same time may choose different
-// owners, so this returns the lowest, and all brokers move to that.
+// Returns the OWNER of the caller's cluster, or zero if the catalog has none. An owner with a claim or a description qualifies if it is
+// `remembered`, or is derived from or has described a topic for which `has` returns true. Two brokers that claim a folder at the same time
+// may choose different owners, so this returns the lowest, and all brokers move to that.
 struct sl_uuid catalog_own(const struct tier_catalog *c, const struct sl_uuid *remembered,
                            catalog_has_topic_fn has, const void *arg);
 

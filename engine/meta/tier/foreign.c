@@ -211,7 +211,7 @@ static int check_dir(const struct topics *topics, const char *dir, char *err, si
         int64_t start = points_find(&starts, p->topic, p->partition);
         if (start < 0 && !topics->kafka_tiers && !SL_CANARY(TIER_TAKEN_FOR_KAFKAS) &&
             !SL_CANARY(TIER_CRASH_IS_KAFKAS))
-            continue; // `sluice tier recall` and a move by hand, or a removed checkpoint file, explain this
+            continue; // the partition was recalled and then moved by hand, or the checkpoint file was removed
         if (start < 0 && log_is_marked(dir, p->topic, p->partition) > 0)
             continue; // Sluice left this copy in a move between log directories, and did not serve it
         start = SL_MAX(start, (int64_t)0);

@@ -14,7 +14,8 @@
 //   4. Write each description that differs from the listed one, and delete those that it supersedes (T20).
 //
 // If a request to the store fails, the standing stays as it is, and the round is repeated after a backoff of up to 5 s. CHANGED and
-// FOREIGN are logged and shown in a gauge. They are checked again in every task interval, so the operator's fix needs no restart.
+// FOREIGN are logged and shown in a gauge. A round then runs in every task interval, so that a restored mount or `sluice tier claim` needs
+// no restart.
 //
 // A pointer into the metadata image is not valid across a request, so the fiber first copies what it needs. The keeper's port to the
 // store also serves the watch for a running copy of this broker (runs.h), which this file starts and stops.
@@ -35,7 +36,8 @@
 #include <stdio.h>
 
 enum { ROUNDS_MAX = 120 }; // task intervals between two listings at most: an hour by default
-// The fiber checks for due work at least every TICK_NS. After a failed round it sleeps for a backoff between the other two.
+// The fiber sleeps for TICK_NS between its checks for due work. After a failed round it sleeps for a backoff instead, which doubles from
+// RETRY_FIRST_NS to RETRY_MOST_NS. No sleep is longer than the task interval.
 static const uint64_t TICK_NS = 2000 * MS, RETRY_FIRST_NS = 20 * MS, RETRY_MOST_NS = 5000 * MS;
 // After collect_wanted, a new metadata image does not wake the fiber for REST_NS times the number of described topics. Each image costs a
 // pass over all topics, and a burst of images must not fill the reactor.
@@ -346,7 +348,7 @@ static void save_binding(struct tier_keeper *k)
         k->known = now;
 }
 
-// Step 3. `own` is as for is_own_store. A broker that is read-only, or has no topic to describe, writes no claim.
+// Step 3. `own` is as for is_own_store. A broker writes no claim if it is read-only, uses the embedded store, or has no topic to describe.
 static int settle_owner(struct tier_keeper *k, struct sl_uuid own)
 {
     bool writes = !k->host->read_only && !k->embedded && k->wanted_n;

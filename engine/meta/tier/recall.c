@@ -29,7 +29,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-// GET_BYTES: the most that one GET or one write takes, unless a block is larger
+// One GET takes at most GET_BYTES, unless a block is larger. A copy of local batches is written whenever that many have gathered.
 enum { GET_BYTES = 8 << 20, SMALL_FILE_MAX = 1 << 30 };
 
 // The part of one object that becomes one segment.
@@ -106,7 +106,8 @@ static int64_t offset_in(const char *name)
 }
 
 // ---- 1. the plan --------------------------------------------------------------------------------------------------------
-// The base offsets of a partition's segment files. `start` is the input: the local start that the checkpoint file or sluice.tier records.
+// The base offsets of a partition's segment files. `start` is the input: the higher of the local start in the checkpoint file and the log
+// start in sluice.tier.
 struct bases {
     int64_t start, first, below; // `first`: the lowest base; `below`: the highest up to `start`; -1: none
 };

@@ -55,7 +55,7 @@ struct run {
     uint32_t topics_n;
     int64_t pid;                              // the highest producer id in the footers
     uint64_t done, total;                     // partitions read so far, and to read in all
-    struct store *stores[SHARD_DIRS_MAX + 1]; // the locked log directories, in the order of log.dirs
+    struct store *stores[SHARD_DIRS_MAX + 1]; // locked: log.dirs, then a separate metadata.log.dir
     uint32_t stores_n;
     struct store *meta; // the one of `stores` that gets the metadata log
     struct recs rs;     // the records of the new metadata log

@@ -4,7 +4,8 @@
 //
 // These files are written in this order, each durable before the next. FIRST is the first of log.dirs, and META is metadata.log.dir.
 //   FIRST/sluice.tier.d/restored                        makes the broker read-only; left out with `take_over`. It has the line "1".
-//                                                       Releases up to 0.9.0 left it empty, and such a restore cannot be taken over
+//                                                       Releases up to 0.9.0 left it empty. Their logs leave no gap of offsets (T11),
+//                                                       so such a restore cannot be taken over
 //   META/__cluster_metadata-0/00000000000000000000.log  FeatureLevel, ProducerIds, then Topic, Config and Partition of each topic
 //   META/sluice.remote.store                            the name of the store (binding.h)
 //   FIRST/meta.properties, META/meta.properties         of data format 5, which says that records are remote
@@ -25,7 +26,7 @@ struct tier_restored {
     int32_t partitions;
     int64_t records; // offsets between the partitions' starts and ends
     uint64_t bytes;  // of its unexpired objects
-    // The old values, or TIER_RETENTION_UNKNOWN. A restored tiered topic has -1 for both.
+    // The values from before the restore, or TIER_RETENTION_UNKNOWN. The restore sets both settings of a tiered topic to -1.
     int64_t retention_ms, retention_bytes;
 };
 

@@ -9,8 +9,8 @@
 //   3. `put_sign` overwrites this run's sign, if the broker may write to the store.
 //   4. When a watch ends, the signs of the other runs, which are dead, are deleted.
 //
-// A failed look restarts a watch that is under way, and deletions stay forbidden. They also stay forbidden while TIER_RUNS_FILE, which
-// stores a hold or an unfinished first watch, cannot be read at startup. A live copy raises an alert.
+// A failed look restarts a watch that is under way, but does not forbid deletions that were allowed. Deletions stay forbidden while
+// TIER_RUNS_FILE, which stores a hold or an unfinished first watch, cannot be read at startup. A live copy raises an alert.
 #include "engine/meta/tier/runs.h"
 
 #include "engine/base/bytes.h"
@@ -55,7 +55,7 @@ struct tier_runs {
     struct meta *m;
     struct tier_host *host;
     struct bucket_port *port;
-    char prefix[TIER_PREFIX_MAX + 48], path[SL_PATH_BYTES]; // the keys of the signs; TIER_RUNS_FILE
+    char prefix[TIER_PREFIX_MAX + 48], path[SL_PATH_BYTES]; // of the signs' keys; of TIER_RUNS_FILE
     uint64_t run, sequence; // this run's random id, and how many signs it has written
     uint32_t period_ms;
     uint8_t sign[SIGN_BYTES]; // this run's object

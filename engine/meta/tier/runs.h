@@ -31,7 +31,7 @@ struct meta;
 struct tier_runs;
 
 // Call at boot, before a shard may delete: deletions are forbidden from then until the watch ends. Returns NULL if the broker needs no
-// watch. The next four functions do nothing for NULL. All but tier_runs_destroy run on the controller's reactor.
+// watch. The next four functions do nothing for NULL. The fiber, tier_runs_wake and tier_runs_stop run on the controller's reactor.
 struct tier_runs *tier_runs_create(struct meta *m, struct tier_host *h);
 // Starts the fiber. Returns 0 or -ENOMEM.
 int tier_runs_start(struct tier_runs *x, struct bucket_port *port);

@@ -49,7 +49,7 @@ bool survey_topic_named(const struct survey_topic *t, const char *const *names, 
 int survey_partition_list(struct bucket_port *p, const char *prefix, struct survey_partition *out,
                           struct bucket_why *why);
 void survey_partition_free(struct survey_partition *x);
-// Whether a mark covers it.
+// Whether a mark of the partition has expired all records of the object.
 bool survey_expired(const struct survey_partition *x, const struct tier_object *o);
 // Whether the object belongs to a log with these epochs: the epoch of its last record must be the same in both (T4).
 bool survey_fits(const struct epoch_cache *epochs, const struct tier_object *o);
