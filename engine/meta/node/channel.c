@@ -5,8 +5,8 @@
 // request. If no leader is known, the connection fails, or the response is NOT_CONTROLLER, the request is sent again with a growing
 // backoff. So it may be carried out twice. The call fails with -ETIMEDOUT at its deadline, and with -ECANCELED at shutdown.
 //
-// The second half of the file lets other reactors call the node. Each call is an *errand*: a message to the controller's reactor, which
-// runs it in a new fiber and then replies.
+// The second half of the file lets other reactors call the node. Each call is an *errand*: a message to the node's own reactor
+// (meta.controller), which runs it in a new fiber and then replies.
 #include "engine/meta/node/node_private.h"
 
 #include "proto/gen/allocate_producer_ids_response.h"
@@ -141,8 +141,9 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
         return -EAGAIN;
     if (connects && lane == LANE_LIFE) {
         history_note_connection(n);
+        // A repeated registration has a counter that may vouch for the history of the previous connection's quorum (history.c). So the
+        // caller has to build the request again.
         if (a->api == KEY_BROKER_REGISTRATION && node_admitted(n))
-            // The progress in this request may vouch for the history of the previous connection's quorum (history.c).
             return -ESTALE;
     }
     // A timeout breaks a borrowed connection too, so it must not come sooner than a heartbeat's own timeout.
@@ -237,7 +238,7 @@ static void errand_fiber(void *arg)
     fiber_wait_done(&e.n->fibers);
 }
 
-// Starts an errand on the controller's reactor, or takes its reply on the caller's reactor.
+// Starts an errand on the node's reactor, or takes its reply on the caller's reactor.
 bool node_on_msg(struct meta_agent *a, uint32_t from, const struct spsc_msg *msg)
 {
     void *req = (void *)(uintptr_t)msg->u[0]; // NOLINT(performance-no-int-to-ptr): messages carry pointers

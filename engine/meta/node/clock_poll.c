@@ -1,9 +1,10 @@
 // Polls the clocks of the voters and of some brokers, so that this node notices a jump of its own wall clock before data expires by it.
 // engine/base/steady_clock.h compares the readings.
 //
-// A poll asks all targets in parallel, each in its own fiber and on a new connection, with a DescribeConfigs request. Steady clocks do
-// not jump, so one poll a minute suffices while the wall clock is trusted; otherwise there is one every 5 s. Kafka's nodes do not report
-// their clocks, but if such a node is the active controller, DescribeQuorum shows its time.
+// A poll asks all targets in parallel, each in its own fiber and on a new connection, with a DescribeConfigs request. A node's *steady
+// clock* follows its wall clock only with a delay, and does not jump. So one poll a minute suffices while the wall clock is trusted;
+// otherwise there is one every 5 s. Kafka's nodes do not report their clocks, but if such a node is the active controller, DescribeQuorum
+// shows its time.
 //
 // A node that fails or responds too late is left out. If that leaves no majority, the poll is discarded and repeated with a backoff.
 #include "engine/meta/node/node_private.h"
@@ -18,8 +19,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-// The pause between checks whether a poll is due, and the same before the first poll. Then the time between polls while the clock is not
-// trusted or the targets have changed, and otherwise.
+// Whether a poll is due is checked every LOOK_MS, and every FIRST_LOOK_MS before the first poll. Polls are CALM_MS apart, or UNSURE_MS
+// while the clock is not trusted or the targets have changed.
 enum { LOOK_MS = 1000, FIRST_LOOK_MS = 200, UNSURE_MS = 5000, CALM_MS = 60000 };
 // The timeout is also the largest error of a reading, so it is half of the smallest tolerance.
 enum { TIMEOUT_MS = 2500 };

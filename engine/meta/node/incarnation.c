@@ -1,7 +1,7 @@
 // Reads and writes sluice.incarnation, and decides from it how a restarted broker registers. incarnation.h has the format and the terms.
 //
 // The decision compares the stored *place* (the directory's inode and device, and the kernel's boot id) with the present one:
-// - Same directory and no reboot: the broker keeps its incarnation id, and need not wait for its old session to expire.
+// - Same directory and no reboot: the broker may keep its incarnation id, and then need not wait for its old session to expire.
 // - Same directory after a reboot: it takes a new id, but names its last broker epoch, which tells the controller that no record is lost.
 // - A copied directory: it takes a new id, and names a previous epoch only after a clean shutdown.
 //

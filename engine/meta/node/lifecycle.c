@@ -191,8 +191,8 @@ static int send_registration(struct node *n, int64_t timeout_ms)
     return 0;
 }
 
-// Reports a raised progress by registering again. That must not delay the next heartbeat for long, because controllers other than
-// Sluice's forget the cordoned directories until that heartbeat.
+// Reports a raised progress by registering again. It waits at most a quarter of the session timeout, so as not to hold up the next
+// heartbeat. Controllers other than Sluice's forget the cordoned directories at a registration, so they get that heartbeat at once.
 static void report_progress(struct node *n, int64_t timeout_ms)
 {
     // Kafka's controller moves the leaders of a failed directory only if it first learns of the failure from a heartbeat.

@@ -18,7 +18,7 @@ void loader_changed(void *node)
     if (!n->m->begun)
         return;
     channel_follow_leader(n);
-    // A new controller leaves no partition to a single broker before it has heard from that broker, so send a heartbeat at once.
+    // A new controller makes no broker a partition's only electable replica before it has heard from it, so send a heartbeat at once.
     n->beat_due |= n->status->leader_id >= 0 && n->status->epoch != n->controller_epoch;
     if (n->status->leader_id >= 0)
         n->controller_epoch = n->status->epoch;

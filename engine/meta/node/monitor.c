@@ -10,7 +10,7 @@
 // docs/internals/health.md.
 #include "engine/meta/node/node_private.h"
 
-// A gap of STOOD_STILL_MS between ticks means that the process was paused. The broker's health shows it as unreachable for
+// A gap of STOOD_STILL_MS between ticks means that the process was paused. Once followers cannot reach the broker, its health says so for
 // UNREACHABLE_SESSIONS session timeouts.
 enum { TICK_MS = 250, STOOD_STILL_MS = 1000, UNREACHABLE_SESSIONS = 4 };
 // How long a report of a slow log directory counts, and the least time between two hand-overs of the quorum.

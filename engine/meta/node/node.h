@@ -6,9 +6,9 @@
 // node_recovered. meta_start, meta_begin and meta_destroy follow as for a standalone broker. meta_begin does not wait for any other node:
 // it returns with an image of what this node knew before.
 //
-// The node runs on one reactor, the controller's. The functions that end in _wait send it a message from any reactor, and suspend the
-// calling fiber until the reply. A fatal error at runtime is reported through node_host.failed. At boot, a function returns 0, or -errno
-// with a message in `err`, which has `cap` bytes.
+// The node runs on one reactor, which is called the *controller's reactor* whatever the node's roles are. The functions that end in _wait
+// send it a message from any reactor, and suspend the calling fiber until the reply. A fatal error at runtime is reported through
+// node_host.failed. At boot, a function returns 0, or -errno with a message in `err`, which has `cap` bytes.
 #ifndef SLUICE_ENGINE_META_NODE_NODE_H
 #define SLUICE_ENGINE_META_NODE_NODE_H
 

@@ -1,5 +1,5 @@
-// The state of a cluster node, and the functions that its files share; node.h is the public interface. All of it runs on the controller's
-// reactor, mostly in fibers that wait on node.changed. A fatal error goes to node_fail, which has the program stop the node.
+// The state of a cluster node, and the functions that its files share; node.h is the public interface. All of it runs on one reactor
+// (meta.controller), mostly in fibers that wait on node.changed. A fatal error goes to node_fail, which has the program stop the node.
 //
 //   node.c                 startup and shutdown
 //   loader.c               applies committed records, publishes images, and appends the active controller's records
@@ -43,7 +43,7 @@
 //   LANE_ISR        AlterPartition
 //   LANE_OWN        the node's other requests
 //   LANE_CLIENTS    forwarded requests of clients
-//   LANE_HASTY      those with a short timeout; resending a slow CreateTopics beside them would find that its own topic exists
+//   LANE_HASTY      those with a short timeout, which could otherwise make a slow CreateTopics be resent, and find its own topic
 //   LANE_ELECTIONS  ElectLeaders, which may wait seconds for leadership transfers
 enum lane { LANE_LIFE, LANE_ISR, LANE_OWN, LANE_CLIENTS, LANE_HASTY, LANE_ELECTIONS, LANES };
 
@@ -290,7 +290,7 @@ uint64_t node_in(const struct node *n, int64_t ms);
 bool node_past(const struct node *n, uint64_t at);
 // Returns the ns since `then`; 0 if that is in the future.
 uint64_t node_since(const struct node *n, uint64_t then);
-// Converts a setting that is in ms.
+// Returns the setting `ms`, converted from ms to ns.
 uint64_t node_setting_ns(const struct node *n, enum cfg_key ms);
 // Returns broker.session.timeout.ms, and at least 100 ms.
 uint64_t node_session_ns(const struct node *n);
@@ -442,8 +442,8 @@ void resign_wish(struct node *n, const struct node_resignation *r);
 void resign_hand_over(struct node *n, struct node_hand_overs *q);
 // Call when a link was found dead. Starts to move this broker's transaction and share coordinators elsewhere.
 void resign_coordinators(struct node *n);
-// Fiber, before logs are removed for the image `is`. Tells the leaders that it reassigns to other brokers who succeeds them, so that they
-// can still respond to their waiting appends.
+// Fiber, before logs are removed for the image `is`. If that image completes a hand-over that moves a partition off this broker, the local
+// leader first learns its successor, so that it can still respond to its waiting appends.
 void resign_complete_moves(struct node *n, const struct meta_image *was, const struct meta_image *is);
 struct kp_alter_partition_response;
 // Fiber, with the response to an ISR proposal. Ends the leaderships for which the response names a successor.

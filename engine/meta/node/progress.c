@@ -137,8 +137,8 @@ static uint64_t period_ns(const struct node *n)
     return progress_has_own_controller(n) ? own : SL_MAX(own, FOREIGN_MS * NODE_MS);
 }
 
-// A report is due after appends, within the rate limit. It is due at once when another broker was fenced, because this broker may then be
-// elected on the strength of its disk alone.
+// A report is due after appends, within the rate limit. That limit does not apply when another broker was fenced, because this broker may
+// then be elected on the strength of its disk alone.
 bool progress_is_due(const struct node *n)
 {
     const struct progress *x = &n->progress;

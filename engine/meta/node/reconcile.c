@@ -293,7 +293,7 @@ static void settle(struct node *n)
     }
 }
 
-// Images are skipped until one has this run's registration, so that one has to be compared with every log.
+// Images without this run's registration are skipped. So the first image that has it must be compared with every log.
 static void unsettle(struct node *n)
 {
     for (struct held *h = n->held; h; h = h->hh.next) {
@@ -322,7 +322,8 @@ static void sum_up_topic(struct node *n, struct held *h, const struct meta_topic
         bool misplaced = place && !sl_uuid_eq(&p->directory, &n->identity.places[place]);
         h->unusual |= withheld || misplaced || identity_repeats(p, x);
         n->misplaced |= misplaced || identity_repeats(p, x);
-        // Kafka's controller holds no election after an assignment, but does when it unfences the broker. So assign first.
+        // Kafka's controller holds no election after an assignment, but does when it unfences the broker. So the broker stays fenced until
+        // the assignment is in the metadata.
         n->identity.unreported |=
             misplaced && version_partition(n->m) >= 1 && (withheld || p->leader == NO_LEADER);
         s->waiting += withheld && x->action == VERDICT_WAIT;

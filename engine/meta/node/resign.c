@@ -4,8 +4,9 @@
 // - resign_fiber: a log directory is full or stalled, storage has asked for it (a *wish*), or no follower reaches this leader. It repeats
 //   the request until the metadata image shows the change. It goes by the image and not by the shards' partitions, because a full disk
 //   has replicas whose logs could not be created.
-// - resign_hand_over: leaders have *drained*, so that their followers have all records, for an election, a slow disk or a shutdown. The
-//   response names the successors, which the reactors then see before this node's metadata log has them (engine/meta/successors.h).
+// - resign_hand_over: leaders have *drained*, so that their followers have all records, for an election, a slow disk or a shutdown. For an
+//   election the request keeps the ISR as it is. The response names the successors, which the reactors then see before this node's
+//   metadata log has them (engine/meta/successors.h).
 // - resign_coordinators: a link to another broker is dead, so the transaction and share coordinators move elsewhere.
 //
 // Kafka's controllers refuse a resignation as invalid. In the first case the broker then *bounces*: it has itself fenced for a moment,

@@ -39,7 +39,7 @@ struct replica_facts {
 enum verdict_action {
     VERDICT_SERVE,       // the log in `dir` is the replica, and is created if there is none
     VERDICT_WAIT,        // it stays offline, and the metadata keeps the name of its directory
-    VERDICT_REPORT_LOST, // it stays idle until the metadata shows LOST
+    VERDICT_REPORT_LOST, // it stays idle until the metadata shows LOST or the mark
     VERDICT_CATCH_UP,    // as VERDICT_SERVE, but it only follows, and the metadata keeps LOST or the mark
 };
 struct verdict {

@@ -26,7 +26,7 @@ struct dir_health {
     _Atomic uint64_t no_space_at; // when a write last found no space; 0: never
     // By shard: the start of its oldest outstanding write; 0: none.
     _Atomic uint64_t waiting_since[REACTOR_MAX];
-    // By shard: when its oldest kept directory was deleted, in wall-clock ms (kept_files.c); 0: it keeps none.
+    // By shard: the oldest deletion of a partition whose files it still keeps, in wall-clock ms (kept_files.c); 0: it keeps none.
     _Atomic int64_t kept_since_ms[REACTOR_MAX];
     _Atomic bool probing;  // a shard's fiber tests the disk with writes, and owns the fields below
     uint64_t recovered_at; // when it last became healthy again; 0: never

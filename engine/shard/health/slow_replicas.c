@@ -450,7 +450,8 @@ static void check(struct timer *t)
     }
     if (found)
         replica_each(w->front, refresh, NULL);
-    // Only every second run, so that the ISR changes of 50 ms share one request, and so one metadata image.
+    // Without a new outlier, the waiting leaders are checked only every second run, so that the ISR changes of 50 ms share one request,
+    // and so one metadata image.
     if (found || ++w->checks % 2 == 0) {
         struct list_node due, *n;
         list_init(&due);
@@ -490,8 +491,8 @@ void slow_detach(const struct part *p, struct progress *f)
     f->slow = (struct slow_track){.offset = -1};
 }
 
-// Resets the account when its broker is fenced, shuts down or registers again. A new process may keep its broker epoch, but it always
-// begins fenced. Each storage thread clears the shared suspicion, since another thread may have had the older image for longer.
+// Forgets that the account was slow when its broker is fenced, shuts down or registers again. A new process may keep its broker epoch, but
+// it always begins fenced. Each storage thread clears the shared suspicion, since another thread may have had the older image for longer.
 static void follow_broker(const struct shard *s, struct slow_account *a, const struct replica_peer *is)
 {
     bool was_absent = is_absent(a), replaced = a->broker_epoch >= 0 && a->broker_epoch != is->broker_epoch;

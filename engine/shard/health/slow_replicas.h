@@ -29,8 +29,8 @@ void replica_configure_removal(struct shard *front, bool on);
 
 // Returns what a partition has to do because it leads on a slow disk, or REMEDY_NONE.
 enum remedy leader_disk_remedy(const struct part *p);
-// Adds the partition's followers that are out of the ISR for slowness to `sum`. Returns whether any unfenced follower is out, for
-// whatever reason.
+// Adds the partition's followers that are out of the ISR for slowness to `sum`. Returns whether any unfenced follower is out, for whatever
+// reason. Does nothing and returns false unless the partition removes slow replicas.
 bool leader_add_slow_brokers(const struct part *p, struct slow_brokers *sum);
 
 #endif

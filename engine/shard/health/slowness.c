@@ -26,7 +26,7 @@ enum { TIMES_USUAL = 5, HISTORY_SAMPLES = 8, STRAIN_WEIGHT = 8 };
 // towards the second.
 static const uint64_t OUTLIER_SLOW_NS = 1500 * MS, OUTLIER_STALLED_NS = 150 * MS;
 // Up to SLOW_REST_NS of the idle time between two SLOW samples counts as slow too, so that a light load finds an outlier as soon as a
-// heavy one. Idle time beyond REST_MAX_NS does not count at all.
+// heavy one. A pause that is longer than REST_MAX_NS does not count at all.
 static const uint64_t SLOW_REST_NS = 300 * MS, REST_MAX_NS = 3 * SECOND;
 
 // A large write is slow on every disk, so the bytes beyond SMALL_BYTES get the time for 10 MB/s.

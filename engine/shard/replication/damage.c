@@ -6,12 +6,12 @@
 // 2. A visit reads each suspect segment, logs its damage, and repairs it locally if that is possible.
 // 3. Otherwise the replica resigns from the ISR, and engine/repl calls damage_repair to fetch the records from other replicas. In one
 //    *round* the replica asks once for each damaged segment.
-// 4. If a round finds no valid copy, the replica *tolerates* the damage: it rejoins the ISR, and readers get an error at those offsets.
-//    Another round follows under each new leader, and after growing pauses.
+// 4. If a follower's round finds no valid copy, the replica *tolerates* the damage: it rejoins the ISR, and readers get an error at those
+//    offsets. Another round follows under each new leader, and after growing pauses.
 //
 // A *gap* is records that are missing at the end of a segment. If all followers ask the leader for the same gap, no replica has it. The
-// leader then logs the loss and writes *fillers*, batches that stand in for those offsets. A write error during a repair takes the log
-// directory offline; after other errors the repair is tried again.
+// leader then logs the loss and writes *fillers*, batches that stand in for those offsets. If a write of the repair fails with EIO, the
+// log directory goes offline. After other errors, such as a full disk, the repair is tried again.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/must.h"
@@ -49,7 +49,8 @@ struct damage {
     uint64_t recheck_at, recheck_ns;    // when the damaged segments are checked again, and that pause
     int32_t round_epoch;                // the leader epoch in which the last round began
     uint64_t next_round;                // when the next round begins; UINT64_MAX while one is under way
-    uint64_t round_ns;                  // the pause after a round, which doubles each time
+    // The pause after a round. It begins short, since other replicas may soon have more records, and doubles each time.
+    uint64_t round_ns;
     // Not 0: a round has failed, and the replica serves as it is. A leader does so only until this time.
     uint64_t tolerated_until;
     // The earliest times at which a failed read makes a tolerating leader resign again, a gap is accepted as lost, and the aborted
@@ -408,7 +409,8 @@ static void plan_rounds(struct part *p)
 }
 
 // ---- visits -------------------------------------------------------------------------------------------------------------------
-// Fiber. Reads the segment's file, and reports new damage. Returns false if none was found, and `s` may then be gone.
+// Fiber. Reads the segment's file, and reports new damage. Returns false if the segment is not known to be damaged, and `s` may then
+// be gone.
 static bool check(struct part *p, struct segment *s)
 {
     struct damage *d = p->damage;

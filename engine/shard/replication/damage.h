@@ -48,7 +48,8 @@ bool damage_is_final(const struct part *p, int64_t offset);
 // Call after a truncation: damage that could not be repaired may be gone, or repairable now.
 void damage_on_truncation(struct part *p);
 
-// Call periodically. Makes a damaged replica ask to leave the ISR, unless it tolerates the damage or repairs it as the leader.
+// Call periodically. Makes a damaged replica ask to leave the ISR, unless it has found no copy and serves as it is, or repairs the damage
+// as the leader.
 void damage_resign(struct part *p);
 // Returns whether the replica has damage that it expects to repair. It must not join the ISR meanwhile.
 bool damage_awaits_repair(const struct part *p);

@@ -358,8 +358,9 @@ void follower_resume(struct part *p)
     if (p->replica->follow.bytes)
         background_start(p->s);
     int rc = append_all(p);
+    // Unless a batch waits, follower_fail ends this response, even after a success. -EAGAIN is no error: the response ended within a
+    // batch, which the next fetch brings again.
     if (rc != -EINPROGRESS)
-        // -EAGAIN is no error: the response ended within a batch, which the next fetch brings again.
         follower_fail(p, rc == -EAGAIN ? 0 : rc);
 }
 

@@ -360,8 +360,8 @@ bool hand_over_take_postponement(struct part *p, int32_t *follower)
     return unreported;
 }
 
-// A broker that shuts down is fenced only when its last partition has drained. Returns whether this partition resigns earlier, because
-// its producers are waiting for the others.
+// A broker that shuts down is fenced only when its last partition has drained. Returns whether this partition resigns earlier, because it
+// has drained and holds appends while other partitions still drain.
 static bool leaves_before_stop(const struct part *p)
 {
     const struct health *health = p->s->disk.health;

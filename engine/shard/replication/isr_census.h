@@ -30,7 +30,7 @@ static inline void census_add(struct census *c, uint64_t rack, bool syncs)
     c->rack = rack ? rack : c->rack;
 }
 
-// Returns the smallest ISR that a removal may leave, which is always a majority. `assigned` counts the partition's replicas, including
+// Returns the smallest ISR that a removal may leave, which is at least a majority. `assigned` counts the partition's replicas, including
 // the leader.
 static inline uint32_t census_floor(uint32_t assigned, uint32_t min_in_sync)
 {

@@ -156,7 +156,7 @@ static void end_role(struct part *p)
     x->role = REPLICA_RESTS;
     x->joining = 0;
     p->replicated = -1;
-    // Write cached records now: another replica has probably failed, and a truncation may follow.
+    // Write the batches that write caching has deferred: another replica has probably failed, and a truncation may follow.
     if (!SL_CANARY(DEFER_STALLS_CUT))
         log_flush(p->log);
     tier_lead(p->log, false);

@@ -78,7 +78,7 @@ struct following {
 struct caching {
     bool configured, allowed; // write.caching is set for the topic; replica_allow_caching permits it
     enum { FLAG_NONE, FLAG_WRITING, FLAG_DURABLE } flag;
-    int64_t cached_end; // the offset after the last batch that was acknowledged from memory
+    int64_t cached_end; // the offset after the last batch that may be acknowledged before it is durable
 };
 
 struct replica {
@@ -103,7 +103,7 @@ struct replica {
     int64_t cut_at;                // the offset of that truncation, or of a roll
     struct log_history *cut_after; // not NULL: the log restarts after these remote records; owned
     uint64_t joining;              // the number of the follower_join under way; 0: none
-    uint64_t resigned_at;          // when replica_resign was last called in this role; 0: never
+    uint64_t resigned_at;          // when replica_resign last took effect in this role; 0: never
     uint64_t incomplete_since;     // since when the cleaner has seen a replica out of sync; 0: it has not
 };
 
