@@ -2,7 +2,8 @@
 //
 // The shard first calls log_write_for_keeping. That syncs all records, and writes the *note*: the file sluice.removed, with the log's
 // offsets and settings (format/removed_file.h). log_delete_keeping then renames the directory to a name that ends in -delete. After a
-// crash between the two, startup calls log_finish_keeping. The functions are defined in log_life.c, and run in fibers of the log's shard.
+// crash between the two, startup calls log_finish_keeping. The functions are defined in log_life.c, and run in fibers: the first two on
+// the log's shard.
 #ifndef SLUICE_ENGINE_LOG_KEEP_H
 #define SLUICE_ENGINE_LOG_KEEP_H
 

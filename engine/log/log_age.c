@@ -28,7 +28,7 @@ int64_t log_age_ms(const struct log *l, int64_t timestamp, int64_t end)
     SL_ASSERT(timestamp >= 0);
     if (timestamp >= reactor_wall_ms(r))
         return 0;
-    // for how many ms this process has had the records
+    // This process has had the records for at least this many ms.
     int64_t known = (int64_t)(reactor_now(r) / MS) - arrivals_time(&l->arrivals, end);
     return SL_MAX(expiry_now_ms(r) - timestamp, SL_MIN(reactor_wall_ms(r) - timestamp, known));
 }

@@ -2,7 +2,8 @@
 //
 // Each log adds its counts to atomic totals, and remembers in log.counted what it has added. While a total is below its limit, nothing is
 // held back. Beyond it, a log that has reached its equal share (the limit divided by the number of logs) is held back, with a warning:
-// - Too many segments: the active segment is *stretched*. It rolls only at 1 GiB (or segment.bytes, if larger) or with a full index.
+// - Too many segments: the active segment is *stretched*. It ignores segment.ms, and takes batches up to 1 GiB (or segment.bytes, if
+//   larger) or until its index is full.
 // - Too many aborted transactions: a leader refuses new transactions. A follower delays them, but only from twice the limit on.
 #include "engine/log/log_limits.h"
 

@@ -26,7 +26,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-// for room in the journal; see log_hold_tail
+// How long log_hold_tail waits for room in the journal.
 static const uint64_t TAIL_WAIT_NS = UINT64_C(5000) * 1000 * 1000;
 
 // log_must_retry pauses for RETRY_NS, and at most RETRIES_AT_END times while the log closes or the broker stops. An unreadable last block

@@ -2,8 +2,8 @@
 // same object in memory. Appends wait meanwhile. The caller runs these steps:
 // 1. log_move_freeze waits until all appends are durable and no fiber works on the log.
 // 2. log_move_complete syncs the log, and copies what the -future directory still lacks.
-// 3. log_move_offer writes the log's state to the target's journal, and gives the copy the partition's name. Both copies first get a
-//    *mark*, an empty file: after a crash, a marked copy never wins against the one that the metadata names (S15).
+// 3. log_move_offer writes the log's state to the target's journal, and gives the copy the partition's name. Before that rename both
+//    copies get a *mark*, an empty file: after a crash, a marked copy never wins against the one that the metadata names (S15).
 // 4. The caller has the metadata assign the partition to the target. This is the step that decides.
 // 5. log_move_commit hands the log to the target's shard, and adds a *fence* to the old journal, an entry that voids the log there.
 // 6. log_move_leave discards the old copy, and removes the new copy's mark.

@@ -1,9 +1,9 @@
 // Reads bytes of a segment again, for a fetch response that has given its memory back because its client is slow (reread.h).
 //
-// The segment is looked up by its file id, which changes whenever its bytes do. log_reread_memory copies from the recent records and the
-// read cache. log_reread_file reads the disk, in a fiber. If the log no longer has the file, it is looked for in the *trash*, where the
-// files of removed segments wait for their deletion. -ESTALE means that the bytes are gone for good. -EAGAIN means that the caller should
-// try again, as during a truncation, while the files are being renamed, or when memory is short.
+// The segment is looked up by its file id, which changes whenever existing bytes are removed or replaced. log_reread_memory copies from
+// the recent records and the read cache. log_reread_file reads the disk, in a fiber. If the log no longer has the file, it is looked for
+// in the *trash*, where the files of removed segments wait for their deletion. -ESTALE means that the bytes are gone for good. -EAGAIN
+// means that the caller should try again, as during a truncation, while the files are being renamed, or when memory is short.
 #include "engine/log/reread.h"
 
 #include "engine/log/log_private.h"

@@ -35,7 +35,7 @@ struct old_file {
     uint32_t bytes;        // the file's length
 };
 
-// A shortage of disk space ends all deadlines. UINT64_MAX stands for no deadline.
+// While disk space is short, every deadline counts as passed. UINT64_MAX stands for no deadline.
 static bool has_passed(const struct log_env *env, uint64_t deadline)
 {
     return deadline != UINT64_MAX && SL_MIN(deadline, env->reuse.short_since) <= reactor_now(env->r);

@@ -24,8 +24,8 @@ static bool is_lower(int64_t next, int64_t limit)
     return next >= 0 && (limit < 0 || next < limit);
 }
 
-// The pause lasts, because a purge may take several retention checks. Local retention is ignored: it deletes no record from the topic.
-// Provisional settings are the placeholders from before the topic's own are known, so replacing them is no purge.
+// This pause outlasts the next removal, because a purge may take several retention checks. Local retention is ignored: it deletes no
+// record from the topic. Provisional settings are the placeholders from before the topic's own are known, so replacing them is no purge.
 void reuse_pause_if_lowered(struct log *l, const struct log_config *next)
 {
     const struct log_config *c = &l->cfg;

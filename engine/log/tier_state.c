@@ -1,8 +1,8 @@
 // Loads and stores sluice.tier, the file with the log start offset of a tiered partition, which may lie below its first local record. The
 // contracts are in tier_state.h, and the bytes in format/tier_file.h.
 //
-// The file has two *slots*. A write overwrites the older slot in place, and syncs it. So a torn write leaves the previous state, and a
-// write needs no free space. A load takes the newer of the slots that are sound.
+// The file has two *slots*. Once it exists, a write overwrites the older slot in place, and syncs it. So a torn write leaves the previous
+// state, and the file does not grow. A load takes the newer of the slots that are sound.
 //
 // If no slot is sound, the log start becomes unknown, and is later taken from the remote store. A read error fails the load, except as
 // skips_unreadable allows. An I/O error of a write takes the log directory offline.

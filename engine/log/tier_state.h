@@ -30,7 +30,8 @@ void tier_state_create(struct log *l, bool unknown);
 int tier_state_load(struct log *l);
 // Call it at the end of recovery. Lowers a log start that lies beyond the log's end.
 void tier_state_recovered(struct log *l);
-// Fiber; holds life_lock. Makes `next` the state, durably. Returns 0, or -errno if the state is unchanged or the directory is offline.
+// Fiber; holds life_lock. Makes `next` the state, durably. Returns 0 or -errno. After an error the state is as it was, or the directory
+// is offline.
 int tier_state_write(struct log *l, struct tier_file next);
 
 #endif

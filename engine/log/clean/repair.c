@@ -205,7 +205,7 @@ static bool fills_gap(struct repair *x, const struct damaged_range *hole)
         return false;
     if (marker_plan_needs_outcome(x->plan, hole->from, hole->upto)) {
         d->gap_accepted = false;
-        d->partly_held = true; // part of a transaction is held, so the gap is not accepted again
+        d->partly_held = true; // this flag keeps the shard from accepting the gap again
     }
     return d->gap_accepted;
 }
@@ -258,8 +258,8 @@ static int replace_range(struct repair *x)
     return 0;
 }
 
-// One pass over the old segment. Returns 0 or -errno. If no damage was mended, that is -ENODATA for lack of copies, or -ESTALE because
-// the damaged records have diverged.
+// One pass over the old segment. Returns 0 or -errno. If there are damaged ranges and none was mended, the result is -ENODATA for lack of
+// copies, or -ESTALE because the damaged records have diverged.
 static int copy_segment(struct repair *x)
 {
     int rc = 0;

@@ -48,7 +48,7 @@ struct repair_copy {
 struct repair_replica {
     int32_t broker;
     bool leads, in_sync;
-    // The repair keeps these: the first two as in the replica's last repair_copy.
+    // The repair sets the rest. `lacks_until` and `damaged` are as in repair_copy, from the last response that supplied nothing.
     int64_t lacks_until;
     bool damaged;
     uint32_t failures; // requests in a row that have failed

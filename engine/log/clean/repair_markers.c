@@ -8,7 +8,8 @@
 // 1. The plan reads all batches and holes between the sound producer snapshots on both sides of the segment.
 // 2. Each abort marker that the index has in a hole is restored at its offset. Each transaction that may have ended in a hole adds a
 //    *wish*, the interval in which its marker must lie.
-// 3. marker_plan_finish gives each wish a free lost offset. The intervals that end first choose first, which serves them all.
+// 3. marker_plan_finish gives each wish a free lost offset. Of the wishes with equal evidence, those whose intervals end first choose
+//    first, which serves them all.
 //
 // Without a sound index the operator must state the outcome (in sluice.damage.give.up), for every transaction that may have ended in the
 // hole. Until then the hole is not given up, and an error in the log has the command.

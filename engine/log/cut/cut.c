@@ -6,8 +6,9 @@
 // 4. switch_memory changes the log in memory, without suspending.
 // 5. switch_files removes the later segments and snapshots, and shortens the last segment.
 //
-// An error before step 3 leaves the records as they were; -EAGAIN means that the journal had no room in time. In step 5 a shortage of
-// space, memory or descriptors is retried, and any other error takes the log directory offline. So does an I/O error in any step.
+// An error before the entry of step 3 is added leaves the records as they were; -EAGAIN means that the journal had no room in time. In
+// step 5 a shortage of space, memory or descriptors is retried, and any other error takes the log directory offline. So does an I/O error
+// in any step.
 #include "engine/log/cut/cut_private.h"
 #include "engine/base/time_units.h"
 #include "engine/log/format/producer_budget.h"

@@ -180,8 +180,8 @@ static int plan_empty(struct cut *c, int64_t offset)
         c->end = c->start;
         return find_producers(c);
     }
-    // A tiered log's start may belong to records that the leader does not have. It begins at 0, and the leader will say where the log
-    // starts.
+    // If the truncation reaches below a tiered log's local records, its log start may belong to records that the leader does not have.
+    // The log then begins at 0, and the leader will say where it starts.
     bool below = c->l->tier && (remote || offset < c->log_start) && !SL_CANARY(TIER_START_BY_LOCAL) &&
                  !SL_CANARY(TIER_CUT_FORGETS);
     c->log_start = c->start = c->end = below ? 0 : SL_MIN(offset, c->start);

@@ -28,7 +28,7 @@ enum log_compaction { LOG_NOT_COMPACTED, LOG_COMPACTED, LOG_POLICY_UNKNOWN };
 // What the files hold. Zeroed: there is no log.
 struct log_found {
     bool exists;
-    // as in log_expected; `end` and `epoch` are -1 if not known
+    // These mean the same as in log_expected. `end` and `epoch` are -1 if not known.
     int64_t start, end, bytes, epoch, first_dirty;
     int64_t epochs_start; // the first offset in leader-epoch-checkpoint, which retention trims
     // The offset of the newest producer snapshot. A clean shutdown leaves one at the log's end.
@@ -92,8 +92,8 @@ struct log_damage;
 int log_read_id(const char *dir, struct sl_uuid *id);
 // Describes a log from its state in memory. It does no I/O, so it finds no gap.
 struct log_found log_outline(const struct log *l);
-// Describes a recovered log. It reads the end of each segment whose size neither `e` nor the journal confirms, and sets `lacks_end` in
-// the segments that a gap follows.
+// Describes a recovered log. Unless the topic is known to be compacted, it reads the end of each segment whose size neither `e` nor the
+// journal confirms, and sets `lacks_end` in the segments that a gap follows.
 struct log_found log_measure(struct log *l, const struct log_expected *e);
 // Describes the files in a partition's directory, without changing them. A directory that cannot be listed has no log.
 struct log_found log_measure_files(const char *dir, bool compacted);

@@ -1,8 +1,9 @@
 // Measures at startup what a log's files hold: its start, end and size, and any gap of offsets between two segments. judge.c compares the
 // result with what is expected, to notice lost records. The contracts are in judge.h.
 //
-// A log with the expected size and end is not read. Otherwise the last batch headers of each segment that the journal does not account
-// for are read. A segment that ends before the next one begins gets `lacks_end`, and log_next_finding later hands it to the repair.
+// A log with the expected size and end is not read. Otherwise, unless the topic is known to be compacted, the last batch headers of each
+// segment that the journal does not account for are read. A segment that ends before the next one begins gets `lacks_end`, and
+// log_next_finding later hands it to the repair.
 //
 // Compaction leaves gaps too. So in a compacted log a loss shows only in the size, or in a *lone index*, an index file without its
 // segment. A file that cannot be read has an unknown end (-1), which never counts as a gap.
@@ -33,8 +34,8 @@ static uint64_t last_indexed(const char *dir, int64_t base)
 }
 
 // Follows the batch headers from `position`, and sets *end to the offset after the last whole batch. *Fillers*, batches that only stand
-// in for lost offsets, count only `with_fillers`. *end becomes -1 after damage or an old message format, which prove nothing here.
-// Returns false if the headers do not lead exactly to the end of the file.
+// in for lost offsets, count only `with_fillers`. *end becomes -1 after damage or an old message format, which prove nothing here, and
+// the result is then true. Otherwise it says whether the headers lead exactly to the end of the file.
 static bool walk(io_file f, uint64_t position, uint64_t size, bool with_fillers, int64_t *end)
 {
     uint8_t header[BATCH_HEADER_SIZE];
@@ -221,8 +222,8 @@ struct log_found log_measure(struct log *l, const struct log_expected *e)
     bool was_compacted = l->was_compacted || f.compaction == LOG_COMPACTED;
     if (was_compacted && !is_located)
         choose_gap(l, e->first_dirty, &f);
-    // The gaps and the missing bytes are remembered only if a repair may follow. Settings are provisional until a cluster node has its
-    // metadata.
+    // Gaps and missing bytes are remembered only if they may be a loss. On a cluster node, whose topic settings are still provisional,
+    // that is any finding that needs action. A standalone broker remembers only LOG_GAP, so that each startup reports it again.
     enum log_finding finding = log_compare(e, &f).finding;
     enum log_verdict verdict = log_verdict_of(finding, LOG_REPLICA, e->by_journal);
     bool stays_known = l->cfg.provisional ? verdict != LOG_SERVE : finding == LOG_GAP;

@@ -6,7 +6,7 @@
 //
 // An index with a wrong entry or a read error is noted as damaged, and is not compared any further. At the segment's end both indexes are
 // then removed and rebuilt from the batches, and the damaged file is reported. An I/O error in that write takes the log directory
-// offline. An *interruption*, such as a shutdown or a shortage of memory, is returned, and the step is repeated later.
+// offline. An *interruption*, such as a shutdown or a read that finds no memory, is returned, and the step is repeated later.
 #include "engine/log/scrub/scrub_private.h"
 
 #include <stdlib.h>

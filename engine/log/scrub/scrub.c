@@ -1,9 +1,9 @@
 // Walks over a log's segments in small steps, and checks their batches as they are on disk, to find silent corruption (scrub.h).
 //
 // Each step reads one window of the present segment with O_DIRECT, validates its batches (engine/log/check.h), and compares the indexes
-// with them (indexes.c). At a segment's end its *auxiliary* files, the indexes and the snapshot, are checked and replaced if need be
-// (files.c). The last step checks the partition's own files. The log may change between steps, so the segment is looked up anew each
-// time.
+// with them (indexes.c). At a segment's end its *auxiliary* files, the indexes and the producer snapshot, are checked and replaced if
+// need be (indexes.c, files.c). The last step checks the partition's own files. The log may change between steps, so the segment is
+// looked up anew each time.
 //
 // A bad batch, a read error, or a short or missing file is reported to the caller as a damaged segment, and the pass goes on with the
 // next one. A position that was saved before a restart may belong to another file, so after a mismatch there the segment is first checked
@@ -40,7 +40,7 @@ struct log_scrub *log_scrub_begin(const struct scrub_position *at, int64_t end)
 }
 
 // ---- from segment to segment --------------------------------------------------------------------------------------------------
-// Makes `s` the present segment. The check starts at its first byte, unless this is the first entry and the saved position lies in `s`.
+// Makes `s` the present segment. The check starts at its first byte, unless the pass has just resumed at a saved position in `s`.
 static void enter(struct log_scrub *x, const struct segment *s)
 {
     x->resumed &= !x->entered && s->base_offset == x->at.segment && x->at.pos < s->flushed;
