@@ -181,8 +181,8 @@ void raft_arbiter_step(struct raft *q)
         take_back(q, &a->view);
     if (q->ruling.writing && a->result != -EINPROGRESS)
         on_written(q, !a->result || (SL_CANARY(ZK_LOSS_DECIDES) && a->result == -ECONNRESET));
-    struct raft_view view =
-        a->view; // a copy, because the view may change while this fiber waits for the disk
+    // A copy, because the view may change while this fiber waits for the disk.
+    struct raft_view view = a->view;
     if (q->ruling.writing || !view.known)
         return;
     if (view.exists && view.ruling.epoch > q->epoch)

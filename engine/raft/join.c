@@ -5,9 +5,10 @@
 // lowest id is empty and has seen that all the others are too, nothing can be lost. It then stands for election, with their directory
 // ids as the voter set.
 //
-// Joining. A node that finds a leader follows it. When it has caught up, it sends AddRaftVoter for itself. If a voter has its node id
-// on another disk, it first checks with DescribeQuorum that this predecessor no longer fetches, and has it removed. A node that is a
-// voter already sends UpdateRaftVoter if its endpoints have changed.
+// Joining. A node that finds a leader follows it. When it has caught up, it sends AddRaftVoter for itself, if the configuration lists it
+// as a voter or enables auto-join, or if ZooKeeper is the arbiter and there are fewer than five voters. If a voter has its node id on
+// another disk, it first checks with DescribeQuorum that this predecessor no longer fetches, and has it removed. A node that is a voter
+// already sends UpdateRaftVoter if its endpoints have changed.
 //
 // A request that fails is repeated after a quarter of the election timeout, until the voter set in the log shows the change.
 #include "engine/raft/raft_private.h"

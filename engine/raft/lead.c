@@ -4,8 +4,8 @@
 // offsets (serve.c) say what they hold, and the high watermark rises to the highest offset that a majority has; with ZooKeeper as the
 // arbiter, that all voters have. Fibers in raft_wait are then woken.
 //
-// The leader resigns if it is asked to, stops, is no longer a voter, has a far slower disk than the others, or has not heard from a
-// majority for 1.5 fetch timeouts. Waiting fibers then get -EPERM. A failed write fails the quorum.
+// The leader resigns if it is asked to, stops, or is no longer a voter. Without ZooKeeper it also does if its disk is far slower than the
+// others', or it has not heard from a majority for 1.5 fetch timeouts. Waiting fibers then get -EPERM. A failed write fails the quorum.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"
@@ -196,7 +196,7 @@ void raft_release_waiters(struct raft *q)
 
 // ---- an epoch -------------------------------------------------------------------------------------------------------------
 // The epoch's first batch also has the voter set if the log has none yet, if this node's endpoints have changed, or if `with` is given.
-// A static quorum, whose voters have no directory ids, writes none.
+// No set is written if the voters have no directory ids, as with kraft.version 0.
 void raft_lead(struct raft *q, const struct voter_set *with)
 {
     struct voter_set s = with ? *with : *voters_now(q);

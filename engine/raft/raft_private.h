@@ -23,7 +23,8 @@
 
 enum { RAFT_APIS = KEY_UPDATE_RAFT_VOTER + 1 };
 
-// Whether a message has one topic with one partition, as all of the quorum's have. RAFT_OURS: and that is the metadata partition.
+// Whether a message has one topic with one partition, as all of the quorum's have. RAFT_OURS also checks that it is the metadata
+// partition.
 #define RAFT_SINGLE(m) ((m)->topics_n == 1 && (m)->topics->partitions_n == 1)
 #define RAFT_OURS(m)                                                                                         \
     (RAFT_SINGLE(m) && kp_str_eq((m)->topics->topic_name, KP_STR_LIT(RAFT_TOPIC)) &&                         \
@@ -62,7 +63,8 @@ struct voter {
     })
 
 struct voter_set {
-    int64_t offset; // of the batch with the set's KRaftVoters record; -1: the set is not in the log
+    // Of the batch with the set's KRaftVoters record, or the last offset that the set's snapshot covers; -1: the set is not in the log.
+    int64_t offset;
     uint32_t n;
     struct voter v[RAFT_VOTERS_MAX];
 };
@@ -125,7 +127,7 @@ struct raft_rounds {
 
 // How long this node's appends take, in any role (slow.c).
 struct raft_slow {
-    // The last append, and the sum of the consecutive slow ones; 0: the last was fast.
+    // The duration of the last append, and the sum over the consecutive slow ones. Both are 0 if the last was fast.
     uint64_t last_ns, total_ns;
     uint64_t began; // when the append under way began; 0: there is none
 };
@@ -486,8 +488,8 @@ void raft_count_commit(struct raft *q);
 void raft_take_stats(struct raft *q, struct raft_stats *s);
 
 // ---- recover.c
-// By how much `sluice recover-quorum` raises the epoch. A difference of half as much is taken for a recovery, since the other voters
-// may have held elections that the survivor has missed.
+// By how much `sluice recover-quorum` raises the epoch. A difference of at least half as much is taken for a recovery, since the other
+// voters may have held elections that the survivor has missed.
 enum { RAFT_RECOVERY_LEAP = 10000000 };
 // Whether the quorum was recovered after `epoch`, for a log that is not empty.
 bool raft_leapt_since(const struct raft *q, int32_t epoch);

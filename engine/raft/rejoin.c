@@ -194,8 +194,8 @@ static void ask_epoch(struct raft *q, uint32_t voter)
     raft_peer_send(&q->peers[voter], KEY_FETCH, &probe.request, on_epoch);
 }
 
-// Asks the other voters, the *witnesses*, for their epochs. Returns true when all have responded, or when those that have not vouched
-// are too few to form a majority with this node.
+// Asks the other voters, the *witnesses*, for their epochs. Returns true when all have responded, or, except with ZooKeeper, when those
+// that have not vouched are too few to form a majority with this node.
 static bool knows_epoch(struct raft *q)
 {
     bool unformed = !voters_now(q)->n && voters_by_id(&q->named, q->self.key.id);

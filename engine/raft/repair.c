@@ -6,8 +6,8 @@
 // and the small files.
 //
 // If the snapshot cannot be written, or the batches are no longer all in memory, the repair is tried again a second later. A failure in
-// raft_repair_finish fails the quorum. A leader resigns if fetches keep meeting the corruption for a fetch timeout, or if the reader
-// cannot get to the repair because it has waited six fetch timeouts for a commit.
+// raft_repair_finish fails the quorum. A leader resigns if it has other voters and fetches keep meeting the corruption for a fetch
+// timeout, or if the reader cannot get to the repair because it has waited six fetch timeouts for a commit.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"

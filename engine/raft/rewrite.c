@@ -7,7 +7,8 @@
 //   3. All segments, and the snapshots before BASE, are removed.
 //   4. BASE.log.part becomes BASE.log.
 //
-// An error at any step is returned, and fails the quorum. This file also notes corruption, and restores a log directory that was removed.
+// An error at any step is returned, and fails the quorum. This file also notes corruption, and creates __cluster_metadata-0 again if it
+// was removed.
 #include "engine/raft/log_private.h"
 
 #include "engine/base/canary.h"
@@ -154,5 +155,5 @@ int rlog_finish_rewrite(struct rlog *l)
         rc = rc ? rc : fio_stat(part, &st);
         rc = rc ? rc : swap_files(l);
     }
-    return rc == -ENOENT || rc == -EUCLEAN ? 0 : rc; // rlog_open deals with a missing or corrupt tail
+    return rc == -ENOENT || rc == -EUCLEAN ? 0 : rc; // rlog_open judges missing or corrupt files
 }

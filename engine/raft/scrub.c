@@ -65,7 +65,7 @@ static int read_disk(const char *path, uint64_t pos, size_t n, struct sbuf *out,
 
 // ---- snapshots ------------------------------------------------------------------------------------------------------------
 struct snapshot_check {
-    uint64_t pos;           // bytes that are checked
+    uint64_t pos;           // bytes checked so far
     struct rlog_point next; // the offset and epoch that the next batch must have; no CRC covers them
     size_t wanted;          // bytes of the next read
     bool ended;             // the last batch was the footer

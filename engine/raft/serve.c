@@ -234,7 +234,7 @@ static int16_t read_piece(struct raft *q, const struct kp_fetch_snapshot_request
     if (!rlog_has_snapshot(&q->log, id) || raft_avoids_disk(q))
         return KERR_SNAPSHOT_NOT_FOUND;
     rlog_snapshot_path(&q->log, id, path);
-    // The follower cannot check a piece by itself, so the whole file is checked before the first. A follower that finds later
+    // A single piece cannot be checked, so the whole file is checked before the first piece is sent. A follower that finds later
     // corruption begins again.
     int rc = p->position || SL_CANARY(QUORUM_SNAPSHOT_UNCHECKED) ? 0 : raft_scrub_snapshot(path, NULL);
     rc = rc ? rc : fio_stat(path, &st);

@@ -1,6 +1,7 @@
-// This node's role, epoch, leader and vote in the metadata quorum. Every change goes through raft_become, which stores the last three
-// in the file quorum-state (engine/log/format/textfiles.h) before any message can depend on them, and sets the new role's deadline.
-// change_is_legal has the transitions. A failed write fails the quorum. A corrupt file has been set aside before it is loaded (salvage.c).
+// This node's role, epoch, leader and vote in the metadata quorum. Transitions go through raft_become, which stores the last three in the
+// file quorum-state (engine/log/format/textfiles.h) before any message can depend on them, and sets the new role's deadline.
+// change_is_legal has those that are allowed. A failed write fails the quorum. A corrupt file has been set aside before it is loaded
+// (salvage.c).
 //
 // The file's version also says whether this directory may vote in a *static* quorum, that is, by the configuration alone. With version
 // 0 it may: Kafka's tool has formatted it, or it has caught up with a quorum of kraft.version 0. With version 1 only a voter set in the
@@ -51,7 +52,8 @@ int raft_state_read(const char *path, struct quorum_state *out)
     return rc ? rc : checked;
 }
 
-// Reads quorum-state. Without that file it makes up a state, whose version is 0 if the log has records or Kafka's tool has formatted it.
+// Reads quorum-state. Without that file it makes up a state, whose version is 0 if the log has records or Kafka's tool has formatted the
+// directory, unless records were lost.
 static int read_state(struct raft *q, const char *path, bool sole_voter, struct quorum_state *s)
 {
     int rc = raft_state_read(path, s);

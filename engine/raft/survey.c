@@ -286,8 +286,8 @@ static int skip_covered(struct survey *s, const struct survey_place *stuck)
     if (segment->base == s->snapshot.end)
         return 1;
     for (; (rc = next_header(s, p, s->snapshot.end, &b)) > 0; p->pos++) {
-        if (p->segment == stuck->segment &&
-            p->pos == stuck->pos) // this header's offset may be what is corrupt
+        // In the header at `stuck`, the offset itself may be what is corrupt.
+        if (p->segment == stuck->segment && p->pos == stuck->pos)
             b.base_offset = stuck->at.end;
         if (b.base_offset == s->snapshot.end)
             return 1;

@@ -35,7 +35,7 @@ int raft_survey(const char *dir, int32_t node_id, enum raft_company company, str
 
 // Fiber. As raft_survey, for a *foreign* log, which Kafka or a standalone broker had last; any other log is reported as sound. Only
 // .kafka_cleanshutdown shows that the end of a foreign log cannot be torn, and a start removes that file early. So the start calls this
-// first, and after the removal passes any loss to raft_store_loss.
+// first, and after the removal calls raft_store_loss if records were lost.
 int raft_survey_foreign(const char *dir, int32_t node_id, struct raft_survey *out);
 // Fiber. Durably writes the RAFT_LOST_* bits to sluice.rejoin in `dir`. Returns 0 or -errno.
 int raft_store_loss(const char *dir, uint32_t lost);

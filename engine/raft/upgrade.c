@@ -12,7 +12,8 @@
 #include "proto/gen/update_raft_voter_response.h"
 
 // ---- every node -----------------------------------------------------------------------------------------------------------
-// A quorum that began with a voter set has it in its first batch, or before. A set at a later offset comes from an upgrade.
+// A quorum that began with a voter set has it in its first batch, or before. So a first set at a later offset that is not committed yet
+// comes from an upgrade.
 bool raft_log_may_be_static(const struct raft *q)
 {
     if (!q->sets_n)

@@ -54,8 +54,8 @@ static uint64_t shed_read(struct log_env *env)
     return cache_evict_used(env->cache);
 }
 
-// Returns memory that the budget asks of the pool, and calls `drop` to evict records until slabs are free. Only whole slabs go back, so
-// more may be dropped than is due. Returns true if there may be more to do at once.
+// Gives back the memory that the budget asks of the pool, and calls `drop` to evict records until slabs are free. Only whole slabs go
+// back, so more may be dropped than is due. Returns true if there may be more to do at once.
 static bool shed(struct shard *s, struct buf_pool *pool, uint64_t (*drop)(struct log_env *env))
 {
     uint64_t due = cache_budget_due(s->cfg.cache_budget, buf_pool_above_floor(pool));

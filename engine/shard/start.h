@@ -6,8 +6,8 @@
 //   start_stream and start_resume for the logs whose journal entries did not fit in memory, start_end,
 //   shards_begin_life, shard_start for each shard; and after a clean stop shards_end_life.
 //
-// All run in fibers, before the shards' reactors begin their loops. Several logs may be under way at a time. After an error the caller
-// still calls start_end, with `failed`, to free the state. A `struct store` is an open, locked log directory.
+// The start_ functions run in fibers during the boot, before the shards begin their work. Several logs may be under way at a time. After
+// an error the caller still calls start_end, with `failed`, to free the state. A `struct store` is an open, locked log directory.
 #ifndef SLUICE_ENGINE_SHARD_START_H
 #define SLUICE_ENGINE_SHARD_START_H
 

@@ -2,9 +2,9 @@
 // bytes, separately for recent records, the read cache and remote records, and reports when responses hold too much of one of them.
 //
 // A response to a slow client gives its pins back early, and later asks for the same bytes with SHARD_REREAD (pins.h). They are copied
-// from memory if they are still there, and otherwise read from the segment's file in a fiber. The reply is -EAGAIN while the partition
-// is being moved or truncated, or remote bytes are not in memory; -ESTALE if the partition or the file is gone; and -EIO if the log
-// directory has failed.
+// from memory if they are still there, and otherwise read from the segment's file in a fiber. The reply is -EAGAIN while the partition is
+// being truncated or is in the last step of a move to another log directory, or remote bytes are not in memory; -ESTALE if the partition
+// or the file is gone; and -EIO if the log directory has failed.
 #include "engine/shard/fetch/pins.h"
 
 #include "engine/log/reread.h"

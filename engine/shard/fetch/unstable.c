@@ -15,7 +15,7 @@ enum { RANGES_MAX = 16, UNKNOWN_BYTES = INT32_MAX };
 struct unstable {
     uint32_t n;
     struct range {
-        int64_t end, bytes; // the offset after the range, and at least its bytes
+        int64_t end, bytes; // the offset after the range, and an upper bound of its bytes
     } ranges[RANGES_MAX];
 };
 

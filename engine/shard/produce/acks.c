@@ -9,12 +9,13 @@
 //      │ acks=1, or the high watermark is there too          ▲
 //      └─────────────────────────────────────────────────────┘
 //
-// The shard keeps its journal writes in a queue (`inflight`), and advances each partition's durable end as they complete. With write
-// caching the log's *safe end*, up to which a kill loses nothing, stands in for the durable end (engine/log/cached.h). Without other
-// replicas both offsets move at the same moment, and nothing is ever `replicating`.
+// The shard queues the appends that wait for the journal (`inflight`), and advances each partition's durable end as the journal's writes
+// complete. With write caching the log's *safe end*, up to which a kill loses nothing, stands in for the durable end
+// (engine/log/cached.h). Without other replicas both offsets move at the same moment, and nothing is ever `replicating`.
 //
-// An append whose timeout passes in `replicating` gets REQUEST_TIMED_OUT. It also gets an error if the partition is deleted, the shard
-// stops or the leadership is lost. In all those cases the records are in the log, and may yet be replicated.
+// An append whose timeout passes in `replicating` gets REQUEST_TIMED_OUT. If the shard stops or the leadership is lost, it gets
+// NOT_LEADER_OR_FOLLOWER. In those cases the records are in the log, and may yet be replicated. A waiting append also fails if its
+// partition is deleted or its log directory fails.
 #include "engine/shard/shard_private.h"
 #include "engine/shard/fetch/unstable.h"
 
@@ -219,8 +220,8 @@ void acks_fail_all(struct part *p, int16_t error)
     list_remove(&p->lagging_node);
 }
 
-// After a leadership transfer: acknowledges the clients' appends up to the offset `end`, although this disk may lack them. Those with
-// acks=all are acknowledged only if `all` is set.
+// After a leadership transfer: acknowledges the clients' appends up to the offset `end`, which the followers that can lead from now on
+// have, although this disk may lack them. Those with acks=all are acknowledged only if `all` is set.
 void acks_handed_over(struct part *p, int64_t end, bool all)
 {
     list_splice_back(&p->waiting, &p->replicating); // the caller fails those that remain
@@ -285,8 +286,8 @@ static void release_stored(struct part *p, int64_t stored, int64_t high_watermar
     }
 }
 
-// Returns this replica's limit for the high watermark. Followers may be ahead of this disk, but records that are only in memory do not
-// count: after a crash the leader could return without them, and make its followers truncate them.
+// Returns this replica's limit for the high watermark. Followers may be ahead of this disk, but records that are only in this process's
+// memory do not count: after a crash the leader could return without them, and make its followers truncate them.
 static int64_t own_end(const struct part *p, const struct log_ends *e)
 {
     return p->replica && SL_CANARY(HW_ABOVE_OWN_DISK) ? e->appended_end : log_safe_end(p->log);
@@ -332,7 +333,7 @@ static void part_on_stored(struct part *p, uint64_t bytes, bool durable)
     }
 }
 
-// Moves the durable end as far as the journal allows, and the log's direct writes, which go straight to the segment.
+// Moves the durable end as far as both the journal and the log's direct writes, which go straight to the segment, have come.
 static void part_advance_durable(struct part *p)
 {
     uint64_t bytes = log_durable_to(p->log, p->journal_end);

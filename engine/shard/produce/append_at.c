@@ -27,7 +27,7 @@ static bool refuse(struct part *p, struct shard_append_part *ap, int16_t error, 
 // ---- appends without a condition ------------------------------------------------------------------------------------------------
 // A producer that a mirror has refused still ends its transaction, and that marker would take an offset that belongs to the source. So
 // the marker is acknowledged without being written, unless its transaction is open here. That is possible if this replica has not yet
-// heard of a promotion that the previous leader knew of.
+// heard of the mirror's promotion to a writable topic, which the previous leader knew of.
 static bool admit_marker(struct part *p, struct shard_append_part *ap)
 {
     const struct producer_entry *e =

@@ -2,8 +2,8 @@
 // shards count theirs in one *budget*, whose thresholds are in engine/log/format/producer_budget.h.
 //
 // The shard checks the budget once a second, and for each new producer near the limit. When it is almost full, a fiber evicts this
-// shard's idle entries, the longest idle first. If room is still needed, it also evicts entries that are idle only
-// by their record timestamps.
+// shard's entries that have been idle for five minutes or more, the longest idle first. If room is still needed, it also evicts entries
+// that are idle only by their record timestamps.
 //
 // If there is still no room, a new producer's batch is refused with an error that clients retry, and a follower waits. A log accepts
 // any sequence from an unknown producer, so a later batch could then overtake the refused one. Refusals are therefore remembered
@@ -100,8 +100,8 @@ static void evict_fiber(void *arg)
         (void)evict_by(&v, EVICT_IDLE, IDLE_S[i]);
     bool needed = needs_room(s), found = needed;
     s->eviction.demand = s->cfg.producers->demand;
-    // A round takes each log's oldest quarter. Rounds repeat only while the budget is overfull, or one shard that makes room for all
-    // would lose its newest entries too.
+    // A round takes each log's oldest quarter. Rounds repeat only while the budget is overfull. Otherwise one shard that makes room for
+    // all would lose its newest entries too.
     for (bool more = needed; more; more = found && producer_budget_is_overfull(s->cfg.producers))
         found = evict_by(&v, EVICT_STAMPED_LARGE, 0) || evict_by(&v, EVICT_STAMPED, 0);
     free(v.keys);

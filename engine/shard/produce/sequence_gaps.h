@@ -6,8 +6,8 @@
 //
 // A transaction that the limit of aborted transactions refuses leaves a gap too: librdkafka, kafka-python and aiokafka abort it, but
 // neither reuse its sequences nor take a new epoch. So once it has aborted, and for the rest of that leader epoch, a transaction may
-// begin with a gap. Until its marker all its batches are refused, even if the limit lifts, or a later one would be
-// stored without the first.
+// begin with a gap. Until its marker all its batches are refused, even if the limit lifts. Otherwise a later one would be stored without
+// the first.
 //
 // A batch that has overtaken another one during a change of leader looks like a gap too. So a batch after a gap is refused first, with
 // an error that clients retry. They retry from their oldest unacknowledged batch: when the lowest sequence comes again, nothing before
