@@ -2,8 +2,8 @@
 // grow and delete a topic. It sorts metadata for binary search, and translates other vendors' settings into values that Kafka accepts.
 // admin_private.h has the interface.
 //
-// The client retries connection failures within its timeout. An error code in a response becomes an errno and a message through
-// mirror_refused, except that metadata and settings keep an error code for each topic.
+// The client retries connection failures within its timeout, unless the caller's route has `no_retry`. An error code in a response
+// becomes an errno and a message through mirror_refused, except that metadata and settings keep an error code for each topic.
 #include "tools/mirror/admin_private.h"
 
 #include "engine/base/kerr.h"

@@ -1,5 +1,5 @@
 // These are the administrative requests that the mirror sends to either cluster: metadata, topic settings, and creating, growing and
-// deleting topics. Unless marked as pure, the functions that send one suspend, and return 0, or -errno with client_error.
+// deleting topics. The functions that send a request suspend, and return 0, or -errno with client_error.
 #ifndef SLUICE_TOOLS_MIRROR_ADMIN_PRIVATE_H
 #define SLUICE_TOOLS_MIRROR_ADMIN_PRIVATE_H
 

@@ -4,7 +4,8 @@
 // aborted transactions are flagged as hidden. Messages in the old formats are converted to format 2. A batch that begins before the first
 // wanted offset is decompressed, trimmed and compressed again.
 //
-// A partial batch at the end of the response ends the iteration. A malformed header, impossible offsets or a wrong CRC give -EBADMSG.
+// A partial batch at the end of the response ends the iteration. A malformed header, impossible offsets or a wrong CRC give -EBADMSG. The
+// CRC of a batch that is copied without being read is checked only by the target.
 #include "tools/mirror/batches.h"
 
 #include "engine/base/canary.h"

@@ -5,8 +5,8 @@
 // 3. replaces those offsets by current ones: the target's, and the source's if the comparison is `live`;
 // 4. lets findings.c turn the result into findings.
 //
-// A failed request fails the comparison. An error for a single partition only becomes a finding, unless it hides the offsets of a copy on
-// the target.
+// `status` has loaded the state already, and compares only what the copier has reported, without step 3. A failed request fails the
+// comparison. An error for a single partition only becomes a finding, unless it hides the offsets of a copy on the target.
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"

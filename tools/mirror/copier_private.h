@@ -10,7 +10,7 @@
 //
 // A partition goes from PART_LOCATING (its end on the target is read) through PART_COMPARING (the source must have the same last record)
 // to PART_COPYING. Every failure and every new leader, on either side, *resets* it to PART_LOCATING, so the two logs are the only
-// checkpoint. A partition is *halted* if copying on would give a wrong copy.
+// checkpoint. A partition is *halted* (stopped, with a saved reason) if continuing would give a wrong copy.
 //
 // Topics and partitions are freed only when the copier stops. A fiber that suspends while working on a partition notes its `attempt`, and
 // drops the result if a reset has changed that.

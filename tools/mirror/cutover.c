@@ -188,7 +188,8 @@ int mirror_cutover_run(struct cutover *c, struct reactor *r, const struct mirror
     c->began_at = -1;
     arena_init(&c->lasting, 0);
     for (bool again = !rc; again;) {
-        // With `force`, a last attempt begins after the deadline. That attempt leaves failing groups behind instead of waiting for them.
+        // With `force`, a last attempt begins after the deadline. In that attempt a promotion leaves failing groups behind instead of
+        // waiting for them.
         c->overdue = reactor_now(r) >= deadline;
         arena_init(&c->arena, 0);
         rc = mirror_cutover_compare(c);

@@ -40,7 +40,7 @@ int mirror_cutover_compare(struct cutover *c);
 int mirror_cutover_require(struct cutover *c, enum mirror_finding_kind kind);
 // Returns -EBUSY unless the copier has reported on each topic that the command is about since the command began. With `force`, returns 0.
 int mirror_cutover_confirmed(struct cutover *c);
-// Warns of the findings that do not stop the command, and with `force` also of how old the copier's reports are.
+// Warns of the findings up to MIRROR_FOUND_LATE. With `force` it warns of all findings, and of how old the copier's reports are.
 void mirror_cutover_tell(struct cutover *c);
 // These pass a completed step, or a warning, to the caller's callback. Each text is passed only once.
 void mirror_cutover_done(struct cutover *c, const char *kind, const char *name, const char *what);

@@ -9,7 +9,7 @@ enum {
     LEAST_BYTES = 16 << 10,
     NEARBY_NS = 4000000,  // this much of a round trip may be the broker's own time
     ROUND_TRIPS = 16,     // how many round trips a fetch should last
-    SLOW_NS = 2000000000, // a fetch should not last longer than this plus half of those
+    SLOW_NS = 2000000000, // a fetch should not last longer than this plus half of ROUND_TRIPS
 };
 
 void mirror_fetch_size_learn(struct fetch_size *s, uint64_t asked, uint64_t got, uint64_t ns)

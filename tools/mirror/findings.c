@@ -246,8 +246,8 @@ static void judge_offset(struct comparison *c, const struct compared_offset *o)
                            at->group, at->source, at->topic, at->partition);
 }
 
-// Reports each entry of `groups` that matches no group with offsets. A plain name gets a note, since a group without offsets loses none.
-// What looks like one of MirrorMaker's regular expressions blocks, since it was meant to match groups that would be left behind.
+// Reports each entry of `groups` that matches no group with offsets. An ordinary entry gets a note, since a group without offsets loses
+// none. What looks like one of MirrorMaker's regular expressions blocks, since it was meant to match groups that would be left behind.
 static void judge_group_patterns(struct comparison *c)
 {
     const char *list = c->s->cfg.groups, *begin, *end;

@@ -23,7 +23,7 @@ struct mirror_finding {
 
 // How a group's offset on the target relates to its offset at the source.
 enum mirror_position_state {
-    MIRROR_POSITION_MISSING,  // not handed over yet; a move or the promotion commits it
+    MIRROR_POSITION_MISSING,  // the target has not got it; a move or the promotion commits it
     MIRROR_POSITION_MOVED,    // the target has it, or the group has continued from it there
     MIRROR_POSITION_OUTDATED, // it has since changed at the source only; another move commits it
     MIRROR_POSITION_CONFLICT, // the group has committed on both sides

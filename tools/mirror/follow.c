@@ -11,7 +11,7 @@
 // - stale, if compaction may have removed tombstones before they were copied.
 //
 // A corrupt batch or an implausible gap only fails the partition, which is tried again after a pause. Offsets that the source has deleted
-// before they were copied are skipped, and counted as missed.
+// before they were copied are skipped. They count as missed, unless the copy begins after them or topics.purge lists the topic.
 #include <inttypes.h>
 
 #include "engine/base/canary.h"

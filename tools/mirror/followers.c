@@ -6,8 +6,8 @@
 // the ends by which the lag is measured, and names no follower that has left the in-sync replicas. Only the leader is compared with the
 // copy, and only the leader is believed about offsets that are missing.
 //
-// If a leader fails or names no follower, a partition that had a follower is reset, and so returns to its leader. The leader is then not
-// asked about that partition for cfg.topics_ms.
+// If a leader fails or names no follower, a partition that had a follower is reset: it finds its position again, and returns to its
+// leader. The leader is then not asked about that partition for cfg.topics_ms.
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"

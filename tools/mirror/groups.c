@@ -244,7 +244,7 @@ struct round {
 };
 
 // Adds a group's offsets to `found`. Returns NULL, or why they are not all known. An error in a topic that is not saved does not count:
-// that topic's application may be running.
+// that topic's application may be running, and have offsets pending in a transaction.
 static const char *take_group(struct round *r, const struct mirror_group_offsets *g)
 {
     if (g->rc)

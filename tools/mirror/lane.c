@@ -7,8 +7,9 @@
 // largest response, and would leave the link idle between its fetches.
 //
 // If the connection or a whole fetch fails, all partitions leave the lane, and positions.c locates them again after a pause. An error in
-// one partition does that to this partition alone. If an offset is out of range, the lane reads the source's log start and end, and
-// follow.c decides what that means. A *probe* is a partition's entry in a request; a reset of the partition invalidates it.
+// one partition does that to this partition alone. If a leader finds an offset out of range, the lane instead reads the source's log
+// start and end, and follow.c decides what that means. A *probe* is a partition's entry in a request; a reset of the partition
+// invalidates it.
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
@@ -54,8 +55,8 @@ struct lane {
 
 // One fetch.
 struct round {
-    struct probes probes,
-        out_of_range;   // the partitions that are fetched; those whose offsets the source lacks
+    // The partitions that are fetched, and those among them whose offsets the source lacks.
+    struct probes probes, out_of_range;
     struct load *loads; // the batches to append, by partition
     uint32_t loads_n;
     int64_t asked_ms; // when the fetch was sent, on the wall clock

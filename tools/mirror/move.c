@@ -1,9 +1,10 @@
 // This file commits consumer groups' offsets on the target, for a promotion or for `sluice mirror move`, which moves one group. cutover.c
 // repeats an attempt, with a new comparison of the clusters, until it succeeds or the time is over.
 //
-// A commit takes the source's offsets that were not handed over yet, but at most the end of the copy. It warns of any rewind, commits,
+// A commit takes the source's offsets that the target has not got yet, but at most the end of the copy. It warns of any rewind, commits,
 // and saves the committed values in the state topic (placed/), by which later commands see which side has changed. A move first waits
-// until the group has no members at the source and the copy has reached its offsets. Afterwards it checks that the offsets have stayed.
+// until the group has no members at the source and the copy has reached its offsets. Afterwards it checks that the source's offsets have
+// not changed. A forced move skips these checks.
 //
 // Metadata that the target finds too large is dropped, with a warning. Other failures, such as members on the target, fail the attempt.
 // The exceptions are in take_failure: above all, a forced promotion warns and leaves such a group behind.

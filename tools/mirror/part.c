@@ -1,8 +1,9 @@
 // This file has the copier's bookkeeping for one partition: its failures, and its lag in time. copier_private.h has the interface.
 //
 // A reset takes the partition out of its lane (the fiber that fetches it), and makes positions.c find its position again from the
-// target's log. A failure is a reset after a pause, which doubles from 20 ms up to the report interval. A halt is for a copy that would
-// become wrong: it is logged and saved in the state topic. Only a partition that was halted as diverged is compared again later.
+// target's log. A failure is a reset after a pause, which doubles from 20 ms up to about 5 s, and never exceeds the report interval. A
+// halt is for a copy that would become wrong: it is logged and saved in the state topic. Only a partition that was halted as diverged is
+// compared again later.
 //
 // For the lag in time, the partition keeps samples of the source's end, each with its time. When the copy reaches a sample's end, it has
 // everything that the source had at that time.

@@ -1,7 +1,7 @@
 // This file is the copier's fiber that keeps the leaders of both clusters current, and *locates* partitions: it finds where copying
 // continues, which is at the target's high watermark. Each round:
 // 1. reads both clusters' metadata, and resets the partitions whose leader or epoch has changed;
-// 2. reads the target's log start and end for the partitions that are due, with one request to each leader;
+// 2. reads the target's log start and end for the partitions that are due, one leader at a time;
 // 3. searches backwards from the end, past *fillers* (markers for unused offsets), for the last record, and notes its hash;
 // 4. hands each partition to a lane (lane.c), which fetches the source from that record on, for follow.c to compare.
 //
@@ -38,7 +38,7 @@ static int ask_leaders(struct mirror *m, enum mirror_side side, const struct mir
 }
 
 // Takes one cluster's leaders from `t`, which is NULL if that cluster has no such topic. A new leader or epoch resets a running
-// partition, because it may come with a shorter log, on either side. An older epoch is stale metadata, and is ignored.
+// partition, because it may come with a shorter log, on either side. A running partition ignores an older epoch, as stale metadata.
 static void take_leaders(struct mirror *m, struct topic *topic, enum mirror_side side,
                          const mirror_topic_metadata *t)
 {
@@ -138,7 +138,8 @@ static void found(struct mirror *m, struct part *p, const struct search *s)
     mirror_lane_join(m, p);
 }
 
-// Sets the partition's `tail` to the response's last record within the searched range, and advances the probe. Returns 0 or -errno.
+// Sets the partition's `tail` to the response's last record between the log start and the range's end, and advances the probe. Returns 0
+// or -errno.
 static int scan(struct mirror *m, struct probe *probe, const struct search *s,
                 struct kp_fetch_response_partition_data *response, struct arena *a)
 {

@@ -23,7 +23,7 @@
 #include "tools/mirror/cutover_private.h"
 #include "proto/gen/keys.h"
 
-// How often an append that leaves a gap is tried, and how often a leader is asked whether it has noticed the promotion.
+// How many times an append that leaves a gap is tried, and how many times a leader is asked whether it has noticed the promotion.
 enum { CONFLICTS_MAX = 20, NOTICE_TRIES = 8 };
 
 // Whether this attempt promotes the partition.
@@ -341,7 +341,7 @@ static int settle_cuts(struct cutover *c)
         if (is_copying(p) && !SL_CANARY(MIRROR_NO_RECHECK))
             c->written = arena_text(&c->lasting, "%s", p->topic->name);
         int64_t end = wait_for_leader(c, p);
-        // The empty append waits until the copied records are committed. It conflicts, which is ignored, if producers have begun.
+        // The empty append waits until the copied records are committed. Its error code is ignored: it conflicts if producers have begun.
         rc = end < 0 ? MIRROR_FAIL(&c->s, -EAGAIN,
                                    "target: the leader of partition %s-%d has not confirmed the promotion",
                                    p->topic->name, p->index)

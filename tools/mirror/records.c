@@ -1,8 +1,7 @@
 // This file writes and parses the JSON values of the mirror's state topic. records.h lists the keys and the format of each value.
 //
-// Each kind of record has a _write and a _read function. A reader checks the type and range of every member, so that later arithmetic
-// cannot overflow, and returns false for a malformed value. Members that older copiers did not write are optional. Running out of memory
-// ends the process.
+// Each kind of record has a _write and a _read function. A reader checks the type and range of each required member, and returns false
+// for a malformed value. Members that older copiers did not write are optional. Running out of memory ends the process.
 #include "tools/mirror/records.h"
 
 #include <inttypes.h>

@@ -41,8 +41,8 @@ static bool knows_transaction(const struct part *p)
 }
 
 // Returns the topic's first held partition, which the topic's message is about, if a lookup of its transaction is due; otherwise NULL. A
-// lookup that did not find both ids is repeated. That interval is measured by the partition's fetches, because a lookup at a source that
-// has stopped responding would only delay the report.
+// lookup that did not find both ids is repeated after HELD_REPORTS report intervals. That time passes only while the partition's fetches
+// succeed, because a lookup at a source that has stopped responding would only delay the report.
 static const struct part *to_look_up(const struct mirror *m, const struct topic *t)
 {
     int32_t i = 0;

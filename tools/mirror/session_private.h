@@ -169,7 +169,7 @@ struct mirror_saved_topic {
 struct mirror_saving {
     const struct mirror_saved_topic *topics; // sorted by name
     uint32_t topics_n;
-    bool stable; // a group fails while a transaction has offsets pending for it
+    bool stable; // a group fails while a transaction has offsets pending for it in these topics
 };
 // Adds the selected groups that have saved offsets in these topics.
 void mirror_groups_saved(struct session *s, const struct mirror_saving *what, struct mirror_groups *groups,

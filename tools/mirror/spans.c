@@ -117,7 +117,7 @@ int64_t mirror_spans_translate(const struct mirror_spans both[MIRROR_DIRECTIONS]
     }
     for (uint32_t i = 0; i < fetched->n; i++) {
         const struct mirror_span *s = &fetched->v[i];
-        // The span's range at the source may begin and end with records that were copied back, and that it does not count.
+        // The span's range at the source may begin and end with records that a failback has copied there. Its `count` excludes them.
         note_records(mirror_spans_skip(returned, s->from), skip_back(returned, s->until), s->count,
                      SL_MAX(group.target - s->at, INT64_C(0)), &unread, &read_end);
     }

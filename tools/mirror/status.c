@@ -2,10 +2,12 @@
 // target's state topic. It never contacts the source. status.h has the interface.
 //
 // It loads the state topic and the target's metadata, and builds one status for each record mirror/NAME from that mirror's records
-// progress/. On request it adds the findings and the groups' positions, by the comparison of compare_private.h.
+// progress/. On request it adds the *findings* (messages about what the target lacks) and the groups' positions, by the comparison of
+// compare_private.h.
 //
 // Reports that are malformed, or about a topic that no longer exists, are skipped. If no copier has reported lately, a topic gets the
-// problem not_running. A target without the state topic has no mirrors; any other failed request fails the call.
+// problem not_running. A target without the state topic has no mirrors; any other failure to read that topic or the metadata fails the
+// call. A group whose offsets cannot be read only gets a finding.
 #include "tools/mirror/status.h"
 
 #include "engine/base/must.h"

@@ -2,7 +2,7 @@
 // origin) to the other. The logs agree up to the *cut*, and saved *spans* say which later records were copied (transfer_private.h). An
 // attempt reads everything afresh:
 // 1. Choose the promoted partitions, and load their spans.
-// 2. Check that both logs still reach the saved offsets, and agree just below the cut.
+// 2. Check that both logs still reach the saved offsets, and, once per command, that they agree just below the cut.
 // 3. Look for the batches that an interrupted command has left pending, check compacted topics for conflicting keys, and resend the
 //    pending batches that were not found.
 // 4. Copy the records (transfer_batches.c).

@@ -1,6 +1,6 @@
 // This file decides which records of a compacted topic `sluice mirror fetch-late` or `failback` may copy from one cluster (the *origin*)
-// to the other (the *destination*). There a copied record replaces its key's value, so it could undo a newer write or revive a deleted
-// key. fetch-late copies from the mirror's source to its target, and failback the other way.
+// to the other (the *destination*). In such a topic a copied record replaces its key's value, so it could undo a newer write or revive a
+// deleted key. fetch-late copies from the mirror's source to its target, and failback the other way.
 //
 // A cluster's *own* records are those that its producers wrote after the promotion, as opposed to those that a transfer copied there. The
 // saved *spans* (spans.h) tell the two apart. Own records are *new* until a transfer has copied them or left them out.
@@ -21,12 +21,14 @@
 //   any other key                                                                      its new records are copied
 //
 // Any new record that is gone may have been a tombstone: DeleteRecords removes one at any age, and delete.retention.ms may have been
-// lower. Conflicts are counted for transfer.c, which refuses to copy unless the operator has chosen with --conflicts: keep and add leave
-// the destination's value, and source overwrites or deletes it. A value that was chosen in one direction is no conflict in the other.
+// lower. Conflicts are counted for transfer.c, which refuses to copy unless the operator has chosen with --conflicts: keep leaves the
+// destination's key as it is; add does too, but copies a key of which the destination has no record; source overwrites or deletes the
+// key. A value that was chosen in one direction is no conflict in the other, so after both commands the clusters have the same values.
 //
 // Failures: -EBUSY if an open transaction at the destination has a key that is to be copied, and -EAGAIN if the destination writes such a
 // key during the copy and the operator has not chosen; the attempt is then repeated. -EEXIST if a copied record has already replaced such
-// a write, and -E2BIG if the exceptions exceed their memory; these end the command.
+// a write, and -E2BIG if the exceptions exceed their memory; these end the command. With --conflicts source the origin always wins, so
+// step 3 is skipped, and of these failures only -E2BIG remains.
 #include <inttypes.h>
 
 #include "engine/base/canary.h"
@@ -312,13 +314,14 @@ static int read_keys(struct key_scan *j)
     return rc ? rc : read_range(j, j->from, origin_stable, end, take_origin_other);
 }
 
-// ---- the verdict -----------------------------------------------------------------------------------------------------
+// ---- conflicts -------------------------------------------------------------------------------------------------------
 // Applies the table at the top of this file. Returns the key's kind of conflict, or CONFLICT_KINDS if it has none.
 static enum conflict_kind conflict_of(const struct key_scan *j, const struct transfer_key *k)
 {
     if (!k->at_origin && (!k->destination_value || k->uncommitted))
         return CONFLICT_KINDS;
-    // The applications have moved to the target, so fetch-late expects new keys there. Only a failback treats such a key as a conflict.
+    // The applications have moved to the target, so fetch-late expects new keys there. A failback does not expect new keys at the source,
+    // and treats each as a conflict.
     if (!k->at_origin && k->destination_is_new)
         return j->from == MIRROR_RETURNED ? CONFLICT_PERHAPS_NEW : CONFLICT_KINDS;
     if (!k->at_origin)

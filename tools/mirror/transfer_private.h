@@ -29,7 +29,7 @@ struct pair {
     int32_t sequence;            // the producer sequence of this attempt's next batch
     uint32_t batch_bytes;        // a lower size limit, once the destination has refused a batch; 0: none
     bool compacted;              // in either cluster
-    struct transfer_key *keys;   // hash table of the keys that need care during the copy
+    struct transfer_key *keys;   // hash table: keys to leave out or delete, or written during the copy
     struct record_bytes *doomed; // keys that still need a tombstone; they point into `keys`
     size_t doomed_n, doomed_cap;
     // The destination's offset up to which its writes were checked; -1: no check is needed.
@@ -85,7 +85,7 @@ __attribute__((format(printf, 2, 3))) void mirror_transfer_warn(struct transfer 
 // sets `keys`, `doomed` and `watched_to`.
 int mirror_keys_judge(struct transfer *x, struct pair *p, enum mirror_direction d, struct conflicts *found);
 // Returns 1 if the origin's record is to be copied, 0 if it is left out, or -EAGAIN if the destination has written its key since
-// mirror_keys_judge, which must then run again. It does not suspend.
+// mirror_keys_judge, which must then run again. With --conflicts keep or add, such a record is left out instead. It does not suspend.
 int mirror_keys_admit(struct transfer *x, const struct pair *p, const struct reader_record *r);
 // Reads what the destination's producers have written since mirror_keys_judge: up to the last copied record, or with `to_end` up to the
 // end of the log. Returns -EEXIST if a copied record has replaced one of those values.
