@@ -13,6 +13,7 @@
 #include "engine/base/sbuf.h"
 #include "engine/batch/record.h"
 #include "engine/io/fiber.h"
+#include "engine/io/reserve.h"
 #include "engine/log/format/epoch.h"
 #include "engine/raft/scrub.h"
 
@@ -59,9 +60,9 @@ struct rlog_unread {
 
 // The file sluice.reserve, which holds disk space for the log.
 struct rlog_reserve {
-    char path[SL_PATH_BYTES];
-    uint64_t wanted, has; // its intended and present size in bytes; wanted 0: there is no reserve
-    uint64_t refill_at;   // the earliest time to grow it again, in ns on the reactor's clock
+    struct reserve file;
+    uint64_t wanted;    // its full size in bytes; 0: there is no reserve
+    uint64_t refill_at; // the earliest time to grow it again, in ns on the reactor's clock
 };
 
 struct rlog {
@@ -70,7 +71,7 @@ struct rlog {
     int64_t segment_ms;     // or when its batches' timestamps span more than this
     // Called for each control batch that is appended, or found after the newest snapshot. Returns 0 or -errno.
     int (*on_control)(struct rlog *l, const uint8_t *batch);
-    struct rlog_reserve reserve; // the owner sets path and wanted
+    struct rlog_reserve reserve; // the owner sets file and wanted
 
     struct rlog_segment *segments; // at least one
     uint32_t segments_n, segments_cap;

@@ -268,7 +268,7 @@ static void configure(struct raft *q, const struct raft_options *o)
     snprintf(q->log.dir, sizeof(q->log.dir), "%s/" RAFT_TOPIC "-0", o->dir);
     q->log.segment_bytes = (uint64_t)raft_segment_bytes(c);
     q->log.segment_ms = cfg_int(c, CFG_METADATA_LOG_SEGMENT_MS);
-    snprintf(q->log.reserve.path, sizeof(q->log.reserve.path), "%s/" RESERVE_FILE, o->dir);
+    reserve_init(&q->log.reserve.file, RESERVE_LASTING, o->dir, RESERVE_FILE);
     q->log.reserve.wanted = SL_ALIGN_UP(o->reserve_bytes, (uint64_t)IO_BLOCK);
     q->log.on_control = voters_on_control;
     q->log.file = q->log.tail_file = -1;

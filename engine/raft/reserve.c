@@ -8,50 +8,38 @@
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
+#include "engine/io/shortage.h"
 
 enum { SLACK = 16 << 10 }; // extra bytes in each piece, for directory entries and the file system's extents
 static const uint64_t REFILL_NS = 5ull * 1000 * 1000 * 1000;
 
-static io_file reserve_open(struct rlog_reserve *r, uint32_t flags)
-{
-    struct io_stat st;
-    io_file f = fio_open(r->path, IO_RDWR | flags, 0600);
-    r->has = f >= 0 && !fio_stat(r->path, &st) ? st.size : 0;
-    return f;
-}
-
 bool rlog_reserve_spend(struct rlog *l, int rc, size_t bytes)
 {
     struct rlog_reserve *r = &l->reserve;
-    if ((rc != -ENOSPC && rc != -EDQUOT) || !r->wanted || SL_CANARY(NO_METADATA_RESERVE))
+    uint64_t freed;
+    if (!io_is_no_space(rc) || !r->wanted || SL_CANARY(NO_METADATA_RESERVE))
         return false;
-    io_file f = reserve_open(r, 0);
-    if (f < 0)
+    (void)reserve_lock(&r->file, UINT64_MAX);
+    rc = reserve_shrink(&r->file, SL_ALIGN_UP((uint64_t)bytes + SLACK, (uint64_t)IO_BLOCK), &freed);
+    reserve_unlock(&r->file);
+    if (rc)
         return false;
-    uint64_t had = r->has, piece = SL_ALIGN_UP((uint64_t)bytes + SLACK, (uint64_t)IO_BLOCK);
-    r->has -= SL_MIN(piece, had);
     r->refill_at = reactor_now(fiber_reactor(fiber_current())) + REFILL_NS;
-    rc = fio_ftruncate(f, r->has);
-    (void)fio_close(f);
     SL_LOG_EVERY(10000, SL_WARN, "quorum",
                  "metadata log disk is full, using its reserve dir=%s left_bytes=%llu", l->dir,
-                 (unsigned long long)r->has);
-    return !rc && had;
+                 (unsigned long long)r->file.bytes);
+    return freed;
 }
 
 // The file is not synced, since what a power failure takes is allocated again. Errors are ignored; the log's own writes will find them.
 void rlog_reserve_refill(struct rlog *l, uint64_t now)
 {
     struct rlog_reserve *r = &l->reserve;
-    if (r->has >= r->wanted || now < r->refill_at)
+    if (r->file.bytes >= r->wanted || now < r->refill_at || !reserve_try_lock(&r->file))
         return;
     r->refill_at = now + REFILL_NS;
-    io_file f = reserve_open(r, IO_CREATE);
-    if (f < 0)
-        return;
-    if (r->has < r->wanted && !fio_fallocate(f, 0, r->wanted))
-        r->has = r->wanted;
-    (void)fio_close(f);
+    (void)reserve_grow(&r->file, r->wanted);
+    reserve_unlock(&r->file);
 }
 
 int rlog_write_file(struct rlog *l, const char *path, const void *p, size_t n)

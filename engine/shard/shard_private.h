@@ -7,6 +7,7 @@
 #include "engine/base/table.h"
 #include "engine/batch/convert.h"
 #include "engine/batch/lane.h"
+#include "engine/io/reserve.h"
 #include "engine/log/journal/bulk.h"
 #include "engine/log/segment/growth.h"
 #include "engine/log/segment/trash.h"
@@ -282,9 +283,9 @@ struct shard {
         uint64_t old_bytes;  // its part of disk.reused_bytes
         uint64_t could_free; // bytes, on the whole disk, when space became short
         // reuse_ballast.c
-        struct fiber_mutex ballast_lock; // its file
-        uint64_t grow_at;                // it is neither made nor grown earlier, monotonic ns
-        bool grows;                      // by a fiber of the tick
+        struct reserve ballast; // its file
+        uint64_t grow_at;       // it is neither made nor grown earlier, monotonic ns
+        bool grows;             // by a fiber of the tick
     } reused;
     struct { // producer_limit.c
         struct timer tick;

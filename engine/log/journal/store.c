@@ -237,6 +237,7 @@ struct store *store_open(struct reactor *r, const char *dir, uint32_t wait_ms, c
         goto err;
     }
     sprintf(s->journal_dir, "%s/" JOURNAL_DIR, dir);
+    reserve_init(&s->ballast_file, RESERVE_OF_RUN, s->journal_dir, BALLAST_FILE);
     *rc = make_dir(s, err, cap);
     if (*rc == 0)
         *rc = take_locks(s, wait_ms, err, cap);

@@ -13,9 +13,7 @@
 #include "engine/base/log.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/point.h"
-#include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
-#include "engine/io/space.h"
 #include "engine/log/format/textfiles.h"
 
 #define CURRENT_MAGIC 0x5543454349554c53ull // "SLUICECU", little-endian
@@ -273,13 +271,13 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
 
 int store_free_space(struct store *s)
 {
-    char path[SL_PATH_BYTES];
     // Journal files that have lost their `current` may hold records, and stay until a new run has begun.
     if (!s->has_journal_dir || store_lost_journal(s) || s->no_ballast)
         return 0;
     s->no_ballast = true;
-    store_journal_path(s, BALLAST_FILE, path);
-    (void)fio_unlink(path, false); // first, because a sync may need space
+    (void)reserve_lock(&s->ballast_file, UINT64_MAX);
+    reserve_remove(&s->ballast_file); // first, because a sync may need space
+    reserve_unlock(&s->ballast_file);
     int rc = remove_inactive_runs(s);
     return io_is_shortage(rc) ? 0 : rc; // the start has the space that there is
 }
@@ -287,208 +285,6 @@ int store_free_space(struct store *s)
 uint32_t store_shards(const struct store *s)
 {
     return s->has_life ? s->shards : 0;
-}
-
-// What the next start needs. It grows in steps, and its base has space for less than a step.
-static uint64_t ballast_wanted(const struct store *s)
-{
-    const uint64_t step = 256 << 10;
-    uint64_t checkpoints = 0;
-    for (uint32_t i = 0; i < s->shards; i++)
-        checkpoints += s->checkpoint_bytes[i];
-    return s->ballast_base + SL_ALIGN_DOWN(checkpoints, step);
-}
-
-// Holds `resizing`.
-static int resize_ballast(struct store *s, uint64_t borrowed)
-{
-    char path[SL_PATH_BYTES];
-    store_journal_path(s, BALLAST_FILE, path);
-    io_file f = fio_open(path, IO_RDWR, 0);
-    if (f < 0)
-        return f;
-    uint64_t bytes = s->ballast - borrowed;
-    uint64_t from =
-        borrowed < s->borrowed ? s->ballast - s->borrowed : 0; // XFS wants free space for all of the range
-    int rc = borrowed > s->borrowed ? fio_ftruncate(f, bytes) : fio_fallocate(f, from, bytes - from);
-    rc = rc ? rc : fio_fsync(f, false); // some file systems free blocks only then
-    if (!rc)
-        s->borrowed = borrowed;
-    if (rc == -EIO) // it may have lost other files' bytes too (S8)
-        store_fail(s, rc);
-    (void)fio_close(f);
-    return rc;
-}
-
-// Holds `resizing`. In ever smaller steps, since there may be space for only a part.
-static void take_back(struct store *s)
-{
-    for (uint64_t step = s->borrowed; step && s->borrowed && !store_failed(s);) {
-        int rc = resize_ballast(s, s->borrowed - SL_MIN(step, s->borrowed));
-        if (rc)
-            step = io_is_no_space(rc) ? SL_ALIGN_DOWN(step / 2, (uint64_t)IO_BLOCK) : 0;
-    }
-}
-
-// Holds `resizing`. The new bytes count as borrowed until there is space for them.
-static void grow_ballast(struct store *s, uint64_t bytes)
-{
-    s->ballast += bytes;
-    s->borrowed += bytes;
-    take_back(s);
-}
-
-static bool has_second_file(const struct store *s, uint32_t shard)
-{
-    char path[SL_PATH_BYTES];
-    struct journal_config cfg = {0};
-    struct io_stat st;
-    store_journal_config(s, shard, &cfg);
-    journal_file_path(&cfg, 1, path, sizeof(path));
-    return !fio_stat(path, &st) && st.size > 0;
-}
-
-enum { SPARE_BYTES = 4 << 20 };
-
-// Then the spare part takes nothing that the journals need.
-static bool has_ample_space(const struct store *s)
-{
-    uint64_t total, usable;
-    return io_space(store_dir(s), &total, &usable) || usable >= s->shards * (UINT64_C(1) << 30);
-}
-
-// A journal with one file cannot be recycled, so on a full disk the second ones come first.
-static void add_spare(struct store *s)
-{
-    enum { TRIES = 100 };
-    for (uint32_t shard = 0, tries = 0; shard < s->shards && tries < TRIES && !store_failed(s);) {
-        if (has_second_file(s, shard)) {
-            shard++;
-        } else {
-            tries++;
-            fiber_sleep(10 * MS);
-        }
-    }
-    while (atomic_exchange(&s->resizing, true))
-        fiber_sleep(MS);
-    grow_ballast(s, SPARE_BYTES);
-    s->resizing = false;
-}
-
-// Only an allocation tells how much fits: XFS frees the last run's files when it needs their blocks.
-int store_claim_ballast(struct store *s, uint64_t bytes, uint64_t beside)
-{
-    char path[SL_PATH_BYTES];
-    store_journal_path(s, BALLAST_FILE, path);
-    s->claimed = false;
-    io_file f = has_ample_space(s) ? -1 : fio_open(path, IO_RDWR | IO_CREATE, 0600);
-    if (f < 0)
-        return f == -EIO ? f : 0;
-    s->ballast_base = bytes;
-    bytes = ballast_wanted(s);
-    int rc = fio_fallocate(f, 0, bytes + SPARE_BYTES + beside);
-    int cut = fio_ftruncate(f, rc ? 0 : bytes + SPARE_BYTES);
-    int synced = fio_fsync(f, false); // ext4 frees blocks only with a commit
-    (void)fio_close(f);
-    s->claimed = !rc && !cut && !synced;
-    if (!s->claimed)
-        return rc == -EIO || cut == -EIO || synced == -EIO ? -EIO : 0;
-    s->ballast_needed = bytes;
-    s->ballast = bytes + SPARE_BYTES;
-    return 0;
-}
-
-int store_make_ballast(struct store *s, uint64_t bytes)
-{
-    char path[SL_PATH_BYTES];
-    SL_ASSERT(s->has_life && bytes > 0);
-    if (s->claimed) // a nearly full XFS would refuse to allocate that range again
-        return 0;
-    s->ballast_base = bytes;
-    bytes = ballast_wanted(s);
-    store_journal_path(s, BALLAST_FILE, path);
-    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0600);
-    if (f < 0)
-        return f;
-    int rc = has_ample_space(s) ? fio_fallocate(f, 0, bytes + SPARE_BYTES) : -ENOSPC;
-    uint64_t spare = rc ? 0 : SPARE_BYTES;
-    if (io_is_no_space(rc))
-        rc = fio_fallocate(f, 0, bytes);
-    if (rc == 0)
-        rc = fio_fsync(f, false);
-    if (rc)
-        (void)fio_unlink(path, false);
-    int rc2 = fio_close(f);
-    s->ballast_needed = rc ? 0 : bytes;
-    s->ballast = rc ? 0 : bytes + spare;
-    if (!rc && !spare)
-        add_spare(s);
-    rc = rc ? rc : rc2;
-    return rc ? rc : store_failed(s);
-}
-
-void store_reserve_checkpoint(struct store *s, uint32_t shard, uint64_t bytes)
-{
-    s->checkpoint_bytes[shard] = bytes;
-    if (!s->ballast || ballast_wanted(s) <= s->ballast_needed || atomic_exchange(&s->resizing, true))
-        return;
-    uint64_t had = s->ballast_needed, wanted = ballast_wanted(s);
-    s->ballast_needed = SL_MAX(had, wanted);
-    grow_ballast(s, s->ballast_needed - had);
-    s->resizing = false;
-}
-
-// Frees `bytes`, unless less than `keep` would stay.
-static bool borrow(struct store *s, uint64_t bytes, uint64_t keep)
-{
-    if (atomic_exchange(&s->resizing, true))
-        return false;
-    uint64_t borrowed = s->borrowed + SL_ALIGN_UP(bytes, (uint64_t)IO_BLOCK);
-    s->borrowing = borrowed + keep <= s->ballast;
-    if (s->borrowing && !resize_ballast(s, borrowed))
-        return true;
-    store_end_borrowing(s);
-    return false;
-}
-
-bool store_borrow_ballast(struct store *s, uint64_t bytes, bool urgent)
-{
-    return s->ballast && borrow(s, bytes, urgent ? 0 : s->ballast_needed / 2);
-}
-
-void store_end_borrowing(struct store *s)
-{
-    s->borrowing = false;
-    s->resizing = false;
-}
-
-bool store_is_borrowing(const struct store *s)
-{
-    return s->borrowing;
-}
-
-bool store_borrow_after(struct store *s, int rc, uint64_t bytes)
-{
-    enum { NEW_FILE_BYTES = 512 << 10, TRIES = 200 }; // XFS reserves about 300 KiB for an inode and a name
-    if (!s || !io_is_no_space(rc) || !s->ballast)
-        return false;
-    for (int i = 0; i < TRIES && s->resizing; i++)
-        fiber_sleep(5 * MS);
-    return borrow(s, bytes + NEW_FILE_BYTES, ballast_wanted(s));
-}
-
-void store_repay(struct store *s)
-{
-    take_back(s);
-    store_end_borrowing(s);
-}
-
-void store_refill_ballast(struct store *s)
-{
-    if (!s->borrowed || atomic_exchange(&s->resizing, true))
-        return;
-    take_back(s);
-    s->resizing = false;
 }
 
 // ---- the flag beside the journal ------------------------------------------------------------------------------------

@@ -4,6 +4,7 @@
 
 #include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
+#include "engine/io/reserve.h"
 #include "engine/log/journal/replay.h"
 #include "engine/log/journal/store.h"
 
@@ -31,8 +32,9 @@ struct store {
     struct sl_uuid first; // store_limit_memory
     uint64_t first_generations[REACTOR_MAX];
     _Atomic bool tiered, marking;                   // store_mark_tiered
-    _Atomic bool resizing, borrowing;               // the ballast, by one fiber at a time
-    _Atomic uint64_t borrowed, ballast;             // bytes of the ballast: missing, and in all
+    struct reserve ballast_file;                    // ballast.c
+    _Atomic bool borrowing;                         // the holder of its lock has borrowed from it
+    _Atomic uint64_t ballast;                       // its full size in bytes; 0: there is none
     _Atomic uint64_t checkpoint_bytes[REACTOR_MAX]; // of each shard's first checkpoint, if a start came now
     uint64_t ballast_base;                          // its bytes without those; written before `ballast`
     _Atomic uint64_t ballast_needed;                // the part of `ballast` that is not spare

@@ -11,7 +11,6 @@
 #include "engine/shard/space/disk_space.h"
 
 #include "engine/base/file_names.h"
-#include "engine/base/path_sizes.h"
 #include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
@@ -23,49 +22,35 @@
 
 static const uint64_t GROW_RETRY_NS = 10 * SECOND;
 
-static void ballast_path(const struct shard *s, char out[SL_PATH_BYTES])
-{
-    int n = snprintf(out, SL_PATH_BYTES, "%s/" REUSE_BALLAST_PREFIX "%u", s->cfg.journal.dir, s->cfg.shard);
-    SL_ASSERT(n > 0 && n < SL_PATH_BYTES);
-}
-
 static uint64_t wanted_bytes(const struct shard *s)
 {
     return SL_ALIGN_UP(journal_files_bytes(s->journal) + s->cfg.ring.bytes, (uint64_t)IO_BLOCK);
 }
 
-// XFS needs free space for the whole range, so only the new part is allocated. It keeps what it got of a range that did not fit, so
-// that is truncated again.
-static int extend(const struct shard *s, uint64_t from, uint64_t to)
+// A part of a ballast protects nothing, so the space of a failed attempt is given back.
+static int extend(struct shard *s, uint64_t to)
 {
-    char path[SL_PATH_BYTES];
-    ballast_path(s, path);
-    io_file f = fio_open(path, IO_RDWR | IO_CREATE, 0600);
-    if (f < 0)
-        return f;
-    int rc = fio_fallocate(f, from, to - from);
+    int rc = reserve_grow(&s->reused.ballast, to);
     if (io_is_no_space(rc))
-        (void)fio_ftruncate(f, from);
-    rc = rc ? rc : fio_fsync(f, false);
-    (void)fio_close(f);
+        (void)reserve_shrink(&s->reused.ballast, 0, NULL);
     return rc ? rc : fio_sync_dir(s->cfg.journal.dir);
 }
 
 // A ballast must not make the disk short of space. Other shards may be allocating theirs, which ballast_coming counts. It is read
 // before the free space, so that a ballast that is finished in between is not missed by both.
-static int extend_if_fits(const struct shard *s, uint64_t from, uint64_t to)
+static int extend_if_fits(struct shard *s, uint64_t from, uint64_t to)
 {
     struct disk *d = s->env.sched.disk;
     uint64_t total = 0;
     uint64_t usable = 0;
     uint64_t coming = atomic_fetch_add(&d->ballast_coming, to - from) + (to - from);
     bool fits = io_space(s->cfg.dir, &total, &usable) || usable >= disk_watch_keeping_mark(total) + coming;
-    int rc = fits ? extend(s, from, to) : -ENOSPC;
+    int rc = fits ? extend(s, to) : -ENOSPC;
     d->ballast_coming -= to - from;
     return rc;
 }
 
-// The caller holds ballast_lock.
+// The caller holds the ballast's lock.
 static int grow(struct shard *s)
 {
     uint64_t has = s->env.reuse.ballast;
@@ -89,10 +74,10 @@ static int grow(struct shard *s)
 static void make(struct log_env *env)
 {
     struct shard *s = SL_CONTAINER_OF(env, struct shard, env);
-    fiber_lock(&s->reused.ballast_lock);
+    (void)reserve_lock(&s->reused.ballast, UINT64_MAX);
     if (reactor_now(s->r) >= s->reused.grow_at && grow(s))
         s->reused.grow_at = reactor_now(s->r) + GROW_RETRY_NS;
-    fiber_unlock(&s->reused.ballast_lock);
+    reserve_unlock(&s->reused.ballast);
 }
 
 static void grow_fiber(void *arg)
@@ -106,13 +91,11 @@ static void grow_fiber(void *arg)
 // A file that cannot be removed is taken over by the next ballast, or removed with the journal.
 static void remove_fiber(void *arg)
 {
-    char path[SL_PATH_BYTES];
     struct shard *s = arg;
-    ballast_path(s, path);
-    fiber_lock(&s->reused.ballast_lock);
+    (void)reserve_lock(&s->reused.ballast, UINT64_MAX);
     if (!s->env.reuse.ballast && !s->env.failed)
-        (void)fio_unlink(path, false);
-    fiber_unlock(&s->reused.ballast_lock);
+        reserve_remove(&s->reused.ballast);
+    reserve_unlock(&s->reused.ballast);
     shard_fiber_ends(s);
 }
 
@@ -135,6 +118,8 @@ void reuse_ballast_tick(struct shard *s, bool gives_way)
 
 void reuse_ballast_init(struct shard *s)
 {
-    fiber_mutex_init(&s->reused.ballast_lock);
+    char name[sizeof(JOURNAL_DIR "/" REUSE_BALLAST_PREFIX "4294967295")];
+    (void)snprintf(name, sizeof(name), JOURNAL_DIR "/" REUSE_BALLAST_PREFIX "%u", s->cfg.shard);
+    reserve_init(&s->reused.ballast, RESERVE_OF_RUN, store_dir(s->store), name);
     s->env.reuse.make_ballast = make;
 }
