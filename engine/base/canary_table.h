@@ -497,6 +497,7 @@
     X(MIRROR_PROMOTION_TRIMS, "M11: a promotion deletes the records that the source has deleted")            \
     X(MIRROR_MOVE_SKIPS_PROMOTED, "mirror: a move leaves a group behind in promoted topics")                 \
     X(MIRROR_NO_RECHECK, "mirror: a promotion does not check the source again")                              \
+    X(MIRROR_CUT_UNCOMMITTED, "mirror: a final cut leaves out copies that are not committed yet")            \
     X(MIRROR_REWINDS_SILENTLY, "mirror: nobody says that a group's own offset is replaced")                  \
     X(MIRROR_FORCES_SILENTLY, "mirror: a forced promotion does not say what is missing")                     \
     X(MIRROR_SIZE_CHECKED, "mirror: max.message.bytes applies to a copied batch, and stalls the copy")       \

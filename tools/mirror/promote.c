@@ -4,7 +4,7 @@
 // 1. Wait until everything is copied, the source has been quiet, and the copier has reported anew.
 // 2. Commit the groups' offsets on the target, and copy the topics' settings.
 // 3. Compare again, save provisional cuts, and *open* each topic by removing its setting sluice.mirror.
-// 4. Raise the cuts over anything that a copier appended meanwhile, and save them as final.
+// 4. Wait until anything that a copier appended meanwhile is committed, raise the cuts over it, and save them as final.
 // 5. Compare a last time. If the source was written to, the topics stay promoted, but the result is -ESTALE.
 //
 // A forced promotion does not contact the source. It saves provisional cuts, leaves a gap of unused offsets so that no offset of the
@@ -330,10 +330,12 @@ static int open_topics(struct cutover *c)
 }
 
 // Step 4. If the source was written to after the last check, a copier may have appended some of those records before the topic was
-// opened.
+// opened. Only committed records can be compared, so the attempt fails with -EAGAIN while one that may be a copy is not.
 static int settle_cuts(struct cutover *c)
 {
     struct kp_append_at_response_partition r;
+    // By partition: the offset below which records may be copies; 0 if the cut cannot rise.
+    int64_t *copies_below = must_array(&c->arena, c->now.parts_n, sizeof(*copies_below));
     int rc = mirror_compare_offsets(&c->now, SOURCE_STABLE);
     for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++) {
         if (!needs_cut(p->topic) || p->topic->replaced || p->source_stable <= p->copied_end || p->leader < 0)
@@ -341,7 +343,9 @@ static int settle_cuts(struct cutover *c)
         if (is_copying(p) && !SL_CANARY(MIRROR_NO_RECHECK))
             c->written = arena_text(&c->lasting, "%s", p->topic->name);
         int64_t end = wait_for_leader(c, p);
-        // The empty append waits until the copied records are committed. Its error code is ignored: it conflicts if producers have begun.
+        copies_below[p - c->now.parts] = SL_MIN(end, p->source_stable);
+        // The empty append waits until the copied records are committed. But it may time out, and it conflicts at once if producers have
+        // begun. So the high watermark decides below, and not this request's error code.
         rc = end < 0 ? MIRROR_FAIL(&c->s, -EAGAIN,
                                    "target: the leader of partition %s-%d has not confirmed the promotion",
                                    p->topic->name, p->index)
@@ -351,6 +355,12 @@ static int settle_cuts(struct cutover *c)
         rc = mirror_compare_offsets(&c->now, TARGET_END);
     if (!rc)
         rc = mirror_cutover_require(c, MIRROR_FOUND_UNSEEN);
+    for (uint32_t i = 0; i < c->now.parts_n && !rc && !SL_CANARY(MIRROR_CUT_UNCOMMITTED); i++)
+        if (copies_below[i] && c->now.parts[i].log_end < copies_below[i])
+            rc = MIRROR_FAIL(
+                &c->s, -EAGAIN,
+                "target: the in-sync replicas of partition %s-%d do not have all copied records yet",
+                c->now.parts[i].topic->name, c->now.parts[i].index);
     for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++)
         if (needs_cut(p->topic) && !p->topic->replaced)
             rc = mirror_cut_settle(&c->s, p);
@@ -369,6 +379,18 @@ static int move_groups(struct cutover *c)
     return mirror_cutover_commit(c);
 }
 
+// Reads the log ends for is_cut_exact. A high watermark that has not moved may hide copies that are not committed yet, so the leader is
+// then asked for its log end. If it does not respond, the end is -1, and the cut stays provisional.
+static int read_log_ends(struct cutover *c)
+{
+    int rc = mirror_compare_offsets(&c->now, TARGET_END);
+    for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++)
+        if (needs_cut(p->topic) && p->leader >= 0 && p->log_end == p->copied_end &&
+            !SL_CANARY(MIRROR_CUT_UNCOMMITTED))
+            p->log_end = wait_for_leader(c, p);
+    return rc;
+}
+
 static int promote_by_force(struct cutover *c)
 {
     int rc = leave_gaps(c);
@@ -377,7 +399,7 @@ static int promote_by_force(struct cutover *c)
     if (!rc)
         rc = open_topics(c);
     if (!rc && !c->how->gap)
-        rc = mirror_compare_offsets(&c->now, TARGET_END);
+        rc = read_log_ends(c);
     return rc ? rc : write_cuts(c, true);
 }
 

@@ -41,7 +41,7 @@ static uint32_t place_of(const struct mirroring *x, const struct station *copier
     return SOURCE_PLACE + 1 + (uint32_t)(copier - x->copiers);
 }
 
-static void start_source(struct mirroring *x)
+void mirroring_start_source(struct mirroring *x)
 {
     struct config *cfg = config_new();
     char err[512];
@@ -212,7 +212,7 @@ void mirroring_tend(struct mirroring *x)
         crash(x, x->copiers, false);
     tend_command(x);
     if (!x->source.p && now(x) >= x->source.due)
-        start_source(x);
+        mirroring_start_source(x);
     for (struct station *s = x->copiers; s < x->copiers + x->copiers_n; s++)
         if (now(x) < x->copiers_from)
             crash(x, s, false);

@@ -7,6 +7,7 @@
 //   commands.c  the mirror's commands in a drawn order, and what they have to print
 //   transfers.c fetch-late and failback after that, under new faults
 //   reading.c   partitions as a read_committed consumer sees them, and their comparison
+//   cut_plots.c scripted promotions, outside of the story
 //
 // Every function does nothing if `x` is NULL.
 #ifndef SLUICE_TESTS_SIM_MIRROR_MIRRORING_H

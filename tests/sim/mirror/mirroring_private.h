@@ -189,6 +189,8 @@ bool transfers_may_delete(const struct mirroring *x, bool at_source);
 
 // machines.c; a fiber of the process that runs `doomed`, which is then killed
 void mirroring_halt_command(struct mirroring *x);
+// machines.c; on x->source.host
+void mirroring_start_source(struct mirroring *x);
 
 // story.c
 void story_direct_mirror(void *mirroring);

@@ -414,6 +414,9 @@ static const struct plot {
     {plot_clone_of_stopped_broker, SL_CANARY_NONE},
     {plot_backfill_is_retried, SL_CANARY_STAMPS_EVICT_EARLY},
     {plot_backfill_is_retried_at_follower, SL_CANARY_NONE},
+    {plot_cut_beside_laggard, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
+    {plot_cut_beside_producer, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
+    {plot_forced_cut_beside_laggard, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -438,5 +438,9 @@ void plot_tier_front_removed(struct stage *s);
 void plot_tier_old_epochs_without_file(struct stage *s);
 void plot_tier_epochs_lost_before_role(struct stage *s);
 void plot_tier_recall_without_file(struct stage *s);
+// ../../mirror/cut_plots.c
+void plot_cut_beside_laggard(struct stage *s);
+void plot_cut_beside_producer(struct stage *s);
+void plot_forced_cut_beside_laggard(struct stage *s);
 
 #endif
