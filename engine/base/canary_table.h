@@ -565,6 +565,7 @@
     X(TIER_TWIN_FORGOTTEN, "T24: a restart forgets that another run was alive")                              \
     X(TIER_WATCH_RESTARTS, "T24: each run begins its watch from nothing")                                    \
     X(TIER_LATE_WRITE_HOLDS, "T24: a dead run's late write holds deletions for good")                        \
+    X(TIER_WATCH_OUTLIVES_STOP, "tier: a clean shutdown does not wait for the watch's request")              \
     X(TIER_NO_GAP, "T11: a log that continues from the store gives lost offsets out again")                  \
     X(TIER_GAP_FORGOTTEN, "T11: a crash before the filler forgets the gap")                                  \
     X(TIER_HALT_LASTS, "T13: a halted replica ignores the objects of a leader that has resumed")             \

@@ -597,10 +597,11 @@ bool tier_keeper_flush(struct meta *m)
     return bucket_port_flush(k->port) || news;
 }
 
+// The keeper's fiber may have seen m->stopping and ended already, while that of runs.c still waits for the store.
 void tier_keeper_stop(struct meta *m)
 {
     struct tier_keeper *k = m->keeper;
-    if (!k || !k->fiber)
+    if (!k || !k->port || (!k->fiber && SL_CANARY(TIER_WATCH_OUTLIVES_STOP)))
         return;
     bucket_port_cancel(k->port);
     wake(k);

@@ -201,3 +201,26 @@ void plot_tier_short_runs(struct stage *s)
         stage_up(s, "1");
     }
 }
+
+// The store hangs with a request of the watch, and one that deletes a topic's objects. The shutdown waits for the second one first, and
+// meanwhile the fiber of engine/meta/tier/keeper.c may end by itself.
+void plot_tier_stop_during_watch(struct stage *s)
+{
+    s->c.standalone = true;
+    scene_begin(s, "1");
+    struct access *access = &s->r->tiering->nodes[0].access;
+    scene_fill(s, BACKUP_END);
+    scene_await_trim(s, "1", BACKUP_END - 1);
+    s->r->tiering->refuses_deletions = true;
+    scene_delete_topic(s);
+    for (int run = 0; run < 8; run++) {
+        scene_rounds(s);
+        access->reach = REACH_HANGS;
+        stage_pass(s, 2 * period(s) + run_below(s->r, (uint32_t)period(s)));
+        stage_stop(s, 1);
+        if (access->hanging)
+            run_fail(s->r, "a request to the store outlives a clean shutdown");
+        access->reach = REACH_WELL;
+        stage_up(s, "1");
+    }
+}

@@ -80,8 +80,10 @@ static uint64_t latency(const struct access *a)
 static int travel(struct access *a, struct bucket_port *p, uint64_t ns, struct bucket_why *why)
 {
     fiber_sleep(ns);
+    a->hanging++;
     while ((a->t->frozen || a->reach == REACH_HANGS) && !bucket_port_cancelled(p))
         fiber_sleep(HANG_LOOK_NS);
+    a->hanging--;
     if (bucket_port_cancelled(p))
         return bucket_fail(why, -ECANCELED, "the request is cancelled");
     if (a->reach == REACH_FAILS || is_unlucky(a))

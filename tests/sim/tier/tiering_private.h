@@ -48,6 +48,7 @@ struct access {
     enum reach reach;
     struct bucket *bucket;
     bool saw_other_store;
+    uint32_t hanging; // requests that wait for the store, including those of killed runs
 };
 
 void objects_open(struct access *a);

@@ -417,6 +417,7 @@ static const struct plot {
     {plot_cut_beside_laggard, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
     {plot_cut_beside_producer, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
     {plot_forced_cut_beside_laggard, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
+    {plot_tier_stop_during_watch, SL_CANARY_TIER_WATCH_OUTLIVES_STOP},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -426,6 +426,7 @@ void plot_tier_copy_deletes_unseen(struct stage *s);
 void plot_tier_copy_beside_original(struct stage *s);
 void plot_tier_short_runs(struct stage *s);
 void plot_tier_late_sign(struct stage *s);
+void plot_tier_stop_during_watch(struct stage *s);
 // ../../tier/gap_plots.c
 void plot_tier_gap_after_crash(struct stage *s);
 // ../../tier/disk_plots.c
