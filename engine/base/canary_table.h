@@ -326,6 +326,8 @@
     X(SLOW_IS_STALLED, "health: a disk that is always busy counts as stalled")                               \
     X(SICK_FOLLOWER_STAYS, "health: a follower whose disk is full stays in the ISR")                         \
     X(SICK_DISK_REJOINS, "health: a replica rejoins the ISR before its disk has recovered")                  \
+    X(FAILED_PROBE_RECOVERS, "health: a probe that fails at once counts towards a recovery")                 \
+    X(FAILED_PROBE_HIDES_STALL, "health: a probe that fails at once counts as a completed write")            \
     X(STALLED_CONTROLLER_LEADS, "health: a controller that waits for a stalled log directory stays active")  \
     X(STALLED_METADATA_SERVES, "health: a broker that can apply no metadata goes on serving")                \
     X(NO_METADATA_RESERVE, "health: no space is kept for the metadata log")                                  \

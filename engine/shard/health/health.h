@@ -22,7 +22,7 @@ struct dir_health {
     _Atomic enum dir_state state;
     _Atomic uint64_t since;       // when it last ceased to be healthy
     _Atomic uint64_t trouble_at;  // the last sign that it is full or stalled
-    _Atomic uint64_t progress_at; // when a write last completed, with or without an error
+    _Atomic uint64_t progress_at; // when a write last completed, or met a shortage
     _Atomic uint64_t no_space_at; // when a write last found no space; 0: never
     // By shard: the start of its oldest outstanding write; 0: none.
     _Atomic uint64_t waiting_since[REACTOR_MAX];

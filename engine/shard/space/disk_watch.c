@@ -7,12 +7,13 @@
 // no space.
 //
 // An unhealthy directory may get no other writes, so one shard keeps probing it. It is healthy again after a *probation* without trouble,
-// which doubles with each quick relapse. A probe counts as trouble if it takes stall_ns or, in a cluster, finds no space. Its other
-// errors are ignored. Times are ns of the reactor's clock.
+// which doubles with each quick relapse. A probe counts as trouble if it takes stall_ns or fails. A shortage is no such failure,
+// except for a lack of space in a cluster. No probe takes a directory offline. Times are ns of the reactor's clock.
 #include "engine/shard/shard_private.h"
 
 #include "engine/base/file_names.h"
 #include "engine/base/time_units.h"
+#include "engine/io/file_error.h"
 #include "engine/io/shortage.h"
 #include "engine/io/space.h"
 #include "engine/shard/space/disk_space.h"
@@ -109,10 +110,17 @@ bool disk_watch_was_short(const struct shard *s)
 }
 
 // ---- probes -----------------------------------------------------------------------------------------------------------------
-// Notes that a file operation has completed, even with an error, and passes its result on.
+// A shortage says nothing against the disk, and disk_watch_error deals with a lack of space.
+static bool is_failure(int rc)
+{
+    return rc < 0 && !io_is_shortage(rc);
+}
+
+// Notes that a file operation has completed, unless it has failed, and passes its result on.
 static int progress(struct shard *s, int rc)
 {
-    dir_of(s)->progress_at = reactor_now(s->r);
+    if (!is_failure(rc) || SL_CANARY(FAILED_PROBE_HIDES_STALL))
+        dir_of(s)->progress_at = reactor_now(s->r);
     return rc;
 }
 
@@ -139,10 +147,14 @@ static void probe(struct shard *s)
     struct dir_health *d = dir_of(s);
     uint64_t began = reactor_now(s->r);
     int rc = probe_write(s);
+    bool failed = is_failure(rc) && !SL_CANARY(FAILED_PROBE_RECOVERS);
     disk_watch_error(s, rc);
+    if (failed && watched(s))
+        SL_LOG_EVERY(60000, SL_WARN, "shard", "a test write has failed path=%s/" PROBE_FILE " error=%s",
+                     s->cfg.dir, strerror(-rc));
     if (SL_CANARY(SICK_DISK_REJOINS))
         d->trouble_at = 0;
-    else if (since(s, began) >= s->disk.health->stall_ns ||
+    else if (failed || since(s, began) >= s->disk.health->stall_ns ||
              (d->state == DIR_FULL && measure_space(s, UINT64_MAX) == DISK_SPACE_NONE))
         d->trouble_at = reactor_now(s->r);
 }

@@ -1,6 +1,8 @@
 // Plots about brokers that are alive and not healthy; see stage.h and docs/internals/health.md.
 #include "tests/sim/cluster/plots/stage.h"
 
+#include "engine/base/file_names.h"
+#include "engine/shard/health/health.h"
 #include "engine/shard/replication/replica.h"
 #include "proto/gen/delete_records_request.h"
 #include "proto/gen/delete_records_response.h"
@@ -214,6 +216,30 @@ void plot_frozen_leader(struct stage *s)
         run_fail(s->r, "new is not created");
     stage_write(s, "new");
     disks_freeze(&s->c, stage_node(s, 1), DISK_DATA, false);
+    await_whole(s);
+}
+
+static bool is_stalled(struct stage *s, int32_t id)
+{
+    return health_count_dirs(health_on(reactor_group_get(broker_group(stage_node(s, id)->b), 0)),
+                             DIR_STALLED);
+}
+
+// A directory has the name of the probes' file, so they fail at once. Other errors would also reach the logs, and take them offline.
+void plot_failing_probes(struct stage *s)
+{
+    struct machine *m = stage_node(s, 1);
+    s->one_reactor = m->metadata_drive = true;
+    begin(s);
+    SL_ASSERT(!sim_disk_mkdir(m->host, "/data/" PROBE_FILE));
+    disks_hang(&s->c, m, DISK_DATA);
+    (void)stage_try_write(s, "t", -1);
+    STAGE_AWAIT(s, is_stalled(s, 1), "probes that fail hide a stall");
+    disks_freeze(&s->c, m, DISK_DATA, false);
+    stage_pass(s, 2 * SESSION);
+    if (!is_stalled(s, 1))
+        run_fail(s->r, "a directory recovers although no probe has succeeded");
+    stage_remove(s, 1, "/data/" PROBE_FILE);
     await_whole(s);
 }
 

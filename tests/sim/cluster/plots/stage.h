@@ -251,6 +251,7 @@ void plot_all_full(struct stage *s);
 void plot_full_metadata(struct stage *s);
 void plot_trim_full_follower(struct stage *s);
 void plot_frozen_leader(struct stage *s);
+void plot_failing_probes(struct stage *s);
 void plot_frozen_metadata(struct stage *s);
 void plot_frozen_controller(struct stage *s);
 void plot_slow_disk(struct stage *s);
