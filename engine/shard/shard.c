@@ -234,15 +234,15 @@ static uint64_t ballast_bytes(const struct shard *s)
 static void keep_ballast(struct shard *s)
 {
     int rc = -ENOSPC;
-    for (uint32_t tick = 0; rc == -ENOSPC && !s->stopping && !s->env.failed; tick++) {
+    for (uint32_t tick = 0; io_is_no_space(rc) && !s->stopping && !s->env.failed; tick++) {
         if (tick % BALLAST_TICKS == 0)
             rc = store_make_ballast(s->store, ballast_bytes(s));
-        if (rc == -ENOSPC)
+        if (io_is_no_space(rc))
             shard_pause(s, BALLAST_TICK_NS);
     }
     if (rc == -EIO && !s->env.failed)
         background_fail(s, "keeping space back", rc);
-    else if (rc && rc != -ENOSPC && !s->stopping)
+    else if (rc && !io_is_no_space(rc) && !s->stopping)
         sl_log(SL_WARN, "shard", "no space could be kept back for a start on a full disk dir=%s error=%s",
                s->cfg.dir, strerror(-rc));
 }

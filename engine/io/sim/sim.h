@@ -47,6 +47,7 @@ struct sim_faults {
     // a sync of an IO_DIRECT file fails that has something to write: it is lost, the next one succeeds
     uint32_t lost_sync;
     uint32_t enospc;    // an allocation fails although there is room
+    bool quota;         // every lack of space is -EDQUOT instead of -ENOSPC
     uint32_t emfile;    // an open finds no free descriptor
     uint32_t no_thread; // the kernel has no thread for it: -ENOMEM, and nothing of it was done
     uint32_t lost_write, misdirected_write; // the drive lies

@@ -158,6 +158,8 @@ static enum io_file_call call_of(enum sim_kind kind)
 static void finish(struct sim_op *o, int32_t res)
 {
     bool broke = o->broke || res == -ENODATA; // an unreadable sector
+    if (res == -ENOSPC && o->w->cfg.faults.quota)
+        res = -EDQUOT;
     if (res < 0 && sl_canary_active != SL_CANARY_ONLY_EIO_IS_BROKEN)
         res = io_file_error(call_of(o->kind), res);
     if (broke && res < 0 && res != -EIO)

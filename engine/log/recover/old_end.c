@@ -10,6 +10,7 @@
 
 #include "engine/base/file_names.h"
 #include "engine/base/path_sizes.h"
+#include "engine/io/shortage.h"
 #include "engine/log/recover/recover.h"
 
 #include <errno.h>
@@ -147,7 +148,7 @@ int old_end_keep(struct log *l, int64_t end)
     l->old_end = r.from < r.upto ? r.upto : 0;
     int rc = l->old_end ? create(l, &r) : 0;
     rc = rc ? rc : remove_files(l, is_outdated);
-    return rc == -ENOSPC ? 0 : rc; // a full disk must not keep the log offline for this
+    return io_is_no_space(rc) ? 0 : rc; // a full disk must not keep the log offline for this
 }
 
 // ---- the next append ----------------------------------------------------------------------------------------------------------

@@ -6,6 +6,7 @@
 #include "engine/base/path_sizes.h"
 #include "engine/base/sort.h"
 #include "engine/base/vec.h"
+#include "engine/io/shortage.h"
 #include "engine/log/format/textfiles.h"
 #include "engine/log/old_end.h"
 #include "engine/log/recover/reused.h"
@@ -599,7 +600,7 @@ static int keep_producers(struct log *l)
 {
     bool needed = !l->segments_n && (l->producers.count || (l->tier && l->tier->file.remote));
     int rc = needed ? log_keep_producers(l) : 0;
-    return rc == -ENOSPC ? 0 : rc;
+    return io_is_no_space(rc) ? 0 : rc;
 }
 
 // Each clean shutdown leaves a snapshot at the log's end, and only those at a segment's base go with their segment. The newest stays:

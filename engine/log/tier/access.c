@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "engine/base/time_units.h"
+#include "engine/io/shortage.h"
 
 bool tier_lock(struct tier *t, uint32_t cuts)
 {
@@ -39,7 +40,7 @@ int tier_write_state(struct log *l, struct tier_file next)
     int rc = tier_state_write(l, next);
     // Only a write with `remote` set, which lets segments go, may use all of the ballast. The files of many other partitions must leave
     // enough for that write.
-    if (rc == -ENOSPC && !SL_CANARY(TIER_NO_BALLAST) &&
+    if (io_is_no_space(rc) && !SL_CANARY(TIER_NO_BALLAST) &&
         store_borrow_ballast(l->env->store, SMALL_FILES_BYTES, next.remote)) {
         rc = tier_state_write(l, next);
         store_end_borrowing(l->env->store);
@@ -51,7 +52,8 @@ int tier_ensure_snapshot(struct log *l, int64_t offset)
 {
     int rc = log_ensure_snapshot(l, offset);
     uint64_t bytes = SMALL_FILES_BYTES + producer_state_snapshot_size(&l->producers);
-    if (rc == -ENOSPC && !SL_CANARY(TIER_NO_BALLAST) && store_borrow_ballast(l->env->store, bytes, false)) {
+    if (io_is_no_space(rc) && !SL_CANARY(TIER_NO_BALLAST) &&
+        store_borrow_ballast(l->env->store, bytes, false)) {
         rc = log_ensure_snapshot(l, offset);
         store_end_borrowing(l->env->store);
     }

@@ -13,6 +13,7 @@
 #include "engine/log/tier/tier_private.h"
 
 #include "engine/base/time_units.h"
+#include "engine/io/shortage.h"
 #include "engine/log/clean/repair.h"
 
 #include <errno.h>
@@ -210,7 +211,7 @@ static int roll_if_due(struct tier *t, uint32_t n)
     if (!unwanted && !is_overdue(t))
         return 0;
     int rc = log_roll(l);
-    return rc == -ENOSPC || rc == -EAGAIN ? 0 : rc;
+    return io_is_no_space(rc) || rc == -EAGAIN ? 0 : rc;
 }
 
 // Whether to skip the log in this round. A repair may hold life_lock for hours, and the round would keep the shard's other logs waiting.
@@ -307,7 +308,7 @@ static int trim_locked(struct tier *t, bool *waits)
     rc = log_ensure_snapshot(l, log_segment_for(l, to, NULL)->base_offset);
     // Go on without the producer snapshot if removing segments is what frees the disk, or ends the corruption. Only a truncation would
     // miss the snapshot.
-    if (rc == -ENOSPC || (rc == -EBADMSG && is_unrepairable_below(l, to)))
+    if (io_is_no_space(rc) || (rc == -EBADMSG && is_unrepairable_below(l, to)))
         rc = 0;
     if (!rc && (!l->tier->file.remote || !l->tier->has_file))
         rc = tier_write_state(l, next);

@@ -18,6 +18,7 @@
 
 #include "engine/base/point.h"
 #include "engine/base/time_units.h"
+#include "engine/io/shortage.h"
 #include "engine/log/recover/log_start.h"
 
 int tier_remove_local(struct log *l, int64_t offset, uint64_t until)
@@ -123,7 +124,7 @@ static int update_file(struct tier *t)
     next.log_start = file_lags(l) ? l->log_start : next.log_start;
     int rc = l->tier->has_file && !file_lags(l) ? 0 : tier_state_write(l, next);
     tier_unlock(l);
-    return rc == -ENOSPC && had_file ? 0 : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
+    return io_is_no_space(rc) && had_file ? 0 : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
 }
 
 // Completes what is left to do locally. A crash may have come between the write of sluice.tier and the fence. The partition may also have

@@ -14,6 +14,8 @@
 // records.
 #include "engine/log/tier/tier_private.h"
 
+#include "engine/io/shortage.h"
+
 #include <errno.h>
 
 static bool is_same_object(const struct tier_object *a, const struct tier_object *b)
@@ -210,7 +212,7 @@ int tier_check_marks(struct tier *t)
     next.epoch = chain_epoch_at(&l->epochs, l->appended.offset - 1);
     int rc = next.halted ? 0 : tier_state_write(l, next);
     tier_unlock(l);
-    return rc == -ENOSPC ? 0 : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
+    return io_is_no_space(rc) ? 0 : tier_failed(t, rc, "writing " TIER_FILE_NAME, NULL);
 }
 
 // ---- both ---------------------------------------------------------------------------------------------------------------------

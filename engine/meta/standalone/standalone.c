@@ -50,7 +50,7 @@ static int append_once(struct meta *m, const uint8_t *batch, size_t n, uint32_t 
 bool meta_start_awaits_space(struct meta *m, int rc, uint64_t since)
 {
     static const uint64_t PATIENCE_NS = 3000000000, PAUSE_NS = 130000000, BORROWED_BYTES = 128 << 10;
-    if (rc != -ENOSPC || !m->beginning || reactor_now(m->r) - since > PATIENCE_NS)
+    if (!io_is_no_space(rc) || !m->beginning || reactor_now(m->r) - since > PATIENCE_NS)
         return false;
     fiber_sleep(PAUSE_NS);
     if (store_borrow_ballast(m->store, BORROWED_BYTES, false))

@@ -110,7 +110,7 @@ void dirs_offline(struct meta *m); // the task that appends the records for dire
 // unknown.
 int dirs_assign(struct meta *m, const struct move_assignment *a);
 
-// Fiber. If a write during startup has failed with -ENOSPC, this pauses, frees some of the ballast file, and returns true: the caller
+// Fiber. If a write during startup has found no space, this pauses, frees some of the ballast file, and returns true: the caller
 // should try again. It gives up 3 s after `since`, the time of the first attempt in ns. The shortage may pass, because the shards are
 // allocating their journal files and the ballast just then. These can take all that the last run has freed, and a file that does not fit
 // holds all free space until it is removed.

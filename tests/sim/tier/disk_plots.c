@@ -32,6 +32,12 @@ void plot_tier_full_disk(struct stage *s)
     scene_audit(s, 1);
 }
 
+void plot_tier_quota_exceeded(struct stage *s)
+{
+    sim_world_faults(s->r->w)->quota = true;
+    plot_tier_full_disk(s);
+}
+
 // So many segments get into the store, and the leader reports the other closed ones as delayed, not as a backlog.
 static void expect_uploads(struct stage *s, uint32_t uploaded, uint64_t delayed)
 {

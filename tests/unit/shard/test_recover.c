@@ -2,6 +2,7 @@
 // upstream left uncleanly.
 #include "tests/rig/shard.h"
 
+#include "engine/log/old_end.h"
 #include "engine/log/recover/recover.h"
 #include "tests/unit/base/sample.h"
 
@@ -617,6 +618,29 @@ static void snapshot_before_the_start(struct broker *b)
 }
 T_SIM(snapshot_before_the_start, 96)
 
+static void keep_old_ends(struct broker *b)
+{
+    struct log_config c = small_config();
+    struct sim_faults *faults = sim_world_faults(b->w);
+    assert_int_equal(t_open(b, 0, "plain", 2, &c), 0);
+    faults->enospc = 1000 * 1000;
+    for (int32_t part = 0; part < 2; part++) {
+        faults->quota = part;
+        assert_int_equal(old_end_keep(t_log(b, 0, part), 10), 0);
+        assert_int_equal(old_end_ahead(t_log(b, 0, part)), 10);
+    }
+    faults->enospc = 0;
+}
+
+// On a full disk, and with an exceeded quota, the end of a log's lost records is kept in memory.
+static void old_end_without_space(struct broker *b)
+{
+    t_boot_ok(b);
+    t_run(b, keep_old_ends);
+    assert_int_equal(t_stop(b), 0);
+}
+T_SIM(old_end_without_space, 97)
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -624,6 +648,7 @@ int main(void)
         cmocka_unit_test(crashed_starts),       T_SIM_ENTRY(damaged_indexes),
         cmocka_unit_test(upstream_unclean),     cmocka_unit_test(upstream_swaps),
         cmocka_unit_test(lost_index_names),     T_SIM_ENTRY(cut_in_second_stop),
+        T_SIM_ENTRY(old_end_without_space),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

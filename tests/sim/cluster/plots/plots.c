@@ -420,6 +420,7 @@ static const struct plot {
     {plot_tier_stop_during_watch, SL_CANARY_TIER_WATCH_OUTLIVES_STOP},
     {plot_failing_probes, SL_CANARY_FAILED_PROBE_RECOVERS},
     {plot_failing_probes, SL_CANARY_FAILED_PROBE_HIDES_STALL},
+    {plot_tier_quota_exceeded, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

@@ -436,6 +436,7 @@ void plot_tier_delay_on_full_disk(struct stage *s);
 void plot_tier_idle_partition(struct stage *s);
 void plot_tier_follower_forgets(struct stage *s);
 void plot_tier_full_disk(struct stage *s);
+void plot_tier_quota_exceeded(struct stage *s);
 void plot_tier_front_removed(struct stage *s);
 void plot_tier_old_epochs_without_file(struct stage *s);
 void plot_tier_epochs_lost_before_role(struct stage *s);
