@@ -171,6 +171,7 @@ void clock_poll_fiber(void *node)
         } else if (poll_clocks(n, targets, count)) {
             polled_at = node_in(n, 1);
             polled_count = count;
+            retry_ms = FIRST_LOOK_MS;
         } else {
             node_pause(n, retry_ms);
             retry_ms = SL_MIN(2 * retry_ms, (int64_t)UNSURE_MS);

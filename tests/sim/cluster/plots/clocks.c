@@ -224,3 +224,31 @@ void plot_follower_clock_ahead(struct stage *s)
     set_clocks(s, "2", 0);
     stage_fail_over(s, "t");
 }
+
+// Lets node 1's next poll of the controller's clock time out. Returns how long it took for that poll to begin.
+static uint64_t fail_poll(struct stage *s)
+{
+    uint64_t since = sim_now_ns(s->r->w);
+    sim_hold_request(s->r->w, 1, STAGE_CONTROLLER, KEY_DESCRIBE_CONFIGS);
+    while (sim_hold_pending(s->r->w)) {
+        stage_pass(s, 20 * MS);
+        if (sim_now_ns(s->r->w) - since > 70 * SEC)
+            run_fail(s->r, "node 1 does not poll the controller's clock");
+    }
+    uint64_t waited = sim_now_ns(s->r->w) - since;
+    stage_pass(s, 2600 * MS); // just over the poll's timeout
+    sim_release_requests(s->r->w);
+    return waited;
+}
+
+// A poll that succeeds ends the backoff of those before it.
+void plot_clock_poll_fails_again(struct stage *s)
+{
+    stage_up(s, "41");
+    for (int i = 0; i < 4; i++)
+        (void)fail_poll(s);
+    stage_pass(s, 4 * SEC);
+    (void)fail_poll(s);
+    if (fail_poll(s) > SEC)
+        run_fail(s->r, "a failed poll is repeated with the backoff of an earlier outage");
+}

@@ -133,6 +133,7 @@ void plot_clock_file_damaged(struct stage *s);
 void plot_clock_behind(struct stage *s);
 void plot_real_leap(struct stage *s);
 void plot_follower_clock_ahead(struct stage *s);
+void plot_clock_poll_fails_again(struct stage *s);
 // scrub.c
 void plot_idle_damage(struct stage *s);
 void plot_metadata_is_repaired(struct stage *s);
