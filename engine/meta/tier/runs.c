@@ -242,8 +242,9 @@ static int look(struct tier_runs *x)
         x->looked_at = 0;
         x->watched_ms = x->forbids ? 0 : x->watched_ms;
         return request_failed(x, rc,
-                              "nothing is deleted until all objects below writers/runs/ can be read: looking "
-                              "for a copy of this broker");
+                              x->forbids ? "nothing is deleted until all objects below writers/runs/ can be "
+                                           "read: looking for a copy of this broker"
+                                         : "looking below writers/runs/ for a copy of this broker");
     }
     if (!x->looked && digest_of(&l.look) == x->left_digest && !SL_CANARY(TIER_WATCH_RESTARTS))
         x->watched_ms = SL_MIN(x->left_ms, (uint64_t)(WATCH_PERIODS - 1) * l.look.period_ms);

@@ -4,6 +4,8 @@
 
 #include "engine/base/crc32c.h"
 #include "engine/base/file_names.h"
+#include "engine/base/log.h"
+#include "tests/sim/alarms.h"
 
 enum { BACKUP_END = 7 };
 
@@ -223,4 +225,48 @@ void plot_tier_stop_during_watch(struct stage *s)
         access->reach = REACH_WELL;
         stage_up(s, "1");
     }
+}
+
+// Keeps the last warning about a failed look at the runs' objects, in SL_LOG_LINE_MAX + 1 bytes.
+static void keep_warning(void *warning, enum sl_log_level level, const char *line, size_t len)
+{
+    alarms_see_line(line);
+    if (level == SL_WARN && strstr(line, "for a copy of this broker"))
+        memcpy(warning, line, len + 1);
+}
+
+// This clock is far in the future, and gains an hour with each reading, so that no warning is suppressed for following another.
+static uint64_t racing_clock_us(void *hours)
+{
+    return ++*(uint64_t *)hours * 3600 * 1000 * 1000 + (UINT64_C(1) << 52);
+}
+
+// A failed look holds up deletions during a watch, but not after it. The warning says which is the case.
+static void fail_look(struct stage *s, bool watching)
+{
+    static char warning[SL_LOG_LINE_MAX + 1];
+    static uint64_t hours;
+    s->c.standalone = true;
+    scene_begin(s, "1");
+    scene_rounds(s);
+    if (watching) {
+        stage_stop(s, 1);
+        stage_up(s, "1");
+    }
+    sl_log_set_sink(keep_warning, warning);
+    sl_log_set_clock(racing_clock_us, &hours);
+    s->r->tiering->nodes[0].access.reach = watching ? REACH_NO_READS : REACH_FAILS;
+    STAGE_AWAIT(s, *warning, "a failed look is not logged");
+    if (watching != (strstr(warning, "nothing is deleted") != NULL))
+        run_fail(s->r, "a warning is wrong about deletions: %s", warning);
+}
+
+void plot_tier_look_fails(struct stage *s)
+{
+    fail_look(s, false);
+}
+
+void plot_tier_look_fails_in_watch(struct stage *s)
+{
+    fail_look(s, true);
 }

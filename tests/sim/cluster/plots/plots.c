@@ -422,6 +422,8 @@ static const struct plot {
     {plot_failing_probes, SL_CANARY_FAILED_PROBE_HIDES_STALL},
     {plot_tier_quota_exceeded, SL_CANARY_NONE},
     {plot_clock_poll_fails_again, SL_CANARY_NONE},
+    {plot_tier_look_fails, SL_CANARY_NONE},
+    {plot_tier_look_fails_in_watch, SL_CANARY_NONE},
 };
 
 uint64_t plot_seed_of(enum sl_canary c)

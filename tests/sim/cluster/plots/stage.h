@@ -429,6 +429,8 @@ void plot_tier_copy_beside_original(struct stage *s);
 void plot_tier_short_runs(struct stage *s);
 void plot_tier_late_sign(struct stage *s);
 void plot_tier_stop_during_watch(struct stage *s);
+void plot_tier_look_fails(struct stage *s);
+void plot_tier_look_fails_in_watch(struct stage *s);
 // ../../tier/gap_plots.c
 void plot_tier_gap_after_crash(struct stage *s);
 // ../../tier/disk_plots.c
