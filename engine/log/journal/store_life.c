@@ -247,7 +247,7 @@ int store_begin_life(struct store *s, const struct journal_config *cfg, uint32_t
         return sl_fail(err, cap, rc, "cannot prepare %s: %s", s->journal_dir, strerror(-rc));
     store_new_life(s, &life);
     rc = make_life(s, cfg, shards, begin, &life);
-    if (rc == -ENOSPC)
+    if (io_is_no_space(rc))
         (void)remove_inactive_runs(s); // or the next start does
     if (rc)
         return sl_fail(err, cap, rc, "cannot make the journals in %s: %s", s->journal_dir, strerror(-rc));
