@@ -1,5 +1,6 @@
 // Logs that follow a leader whose mind changes all the time (rule S14): they are fed, cut, begun anew and cut again, beside
-// retention and compaction, in lives that end at any moment. No network: a fiber speaks for the leader (engine/shard/replication/replica.h).
+// retention and compaction, in lives that end at any moment. No network: a fiber speaks for the leader
+// (engine/shard/replication/replica.h).
 #ifndef SLUICE_TESTS_SIM_FOLLOWER_H
 #define SLUICE_TESTS_SIM_FOLLOWER_H
 

@@ -1,5 +1,5 @@
-// The shards' scrubbers (engine/shard/background/scrub.h) do not know the metadata snapshots or a cluster node's metadata log, and a controller
-// has no shard. This service times the passes over those files (engine/meta/scrub.h).
+// The shards' scrubbers (engine/shard/background/scrub.h) do not know the metadata snapshots or a cluster node's metadata log,
+// and a controller has no shard. This service times the passes over those files (engine/meta/scrub.h).
 //
 // A start reads all of them that it needs, so nothing is stored: the first pass begins after half of sluice.scrub.interval.ms.
 #ifndef SLUICE_TOOLS_BROKER_SCRUB_METADATA_H

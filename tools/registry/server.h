@@ -1,5 +1,5 @@
-// The schema registry's server (docs/REGISTRY.md) offers the REST API of Confluent's registry on top of tools/registry/store. It is a client of
-// the cluster, also inside sluiced, so none of its work runs on a broker's reactors.
+// The schema registry's server (docs/REGISTRY.md) offers the REST API of Confluent's registry on top of tools/registry/store.
+// It is a client of the cluster, also inside sluiced, so none of its work runs on a broker's reactors.
 //
 // Everything belongs to one reactor's thread, which it may block while names are resolved and passwords are hashed.
 #ifndef SLUICE_TOOLS_REGISTRY_SERVER_H

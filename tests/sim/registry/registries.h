@@ -1,5 +1,5 @@
-// Three schema registries on a simulated cluster, which has all its usual faults meanwhile. They are tools/registry/store's, with a parser of
-// the simulator's own.
+// Three schema registries on a simulated cluster, which has all its usual faults meanwhile. They are tools/registry/store's,
+// with a parser of the simulator's own.
 //
 //   nodes.c    their processes, crashes and broken links, and the parser
 //   clients.c  those who register, delete and read at them, and a producer that should be refused
