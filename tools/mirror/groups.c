@@ -196,11 +196,6 @@ int mirror_groups_of(struct client *c, const struct mirror_config *cfg, bool mem
     return l.failure ? client_fail(c, -EAGAIN, "%s", l.failure) : 0;
 }
 
-int mirror_groups_list(struct session *s, struct mirror_groups *groups, struct arena *a)
-{
-    return mirror_of_source(s, mirror_groups_of(s->source, &s->cfg, true, groups, a));
-}
-
 // The keys of the saved offsets: "offsets/ID/GROUP".
 enum { ID_AT = sizeof("offsets/") - 1, GROUP_AT = ID_AT + SL_UUID_TEXT_LEN + 1 };
 
@@ -337,8 +332,7 @@ int mirror_groups_save(struct session *s, const struct mirror_saving *what,
     if (!groups->n || !what->topics_n)
         return 0;
     struct mirror_group_offsets *v = requests_for(groups, a);
-    unsigned flags = MIRROR_OFFSETS_BY_TOPIC | (what->stable ? MIRROR_OFFSETS_STABLE : MIRROR_OFFSETS_ONCE);
-    (void)mirror_offsets_fetch(s->source, v, groups->n, flags, a);
+    (void)mirror_offsets_fetch(s->source, v, groups->n, MIRROR_OFFSETS_BY_TOPIC | MIRROR_OFFSETS_ONCE, a);
     for (uint32_t i = 0; i < groups->n; i++) {
         const char *why = take_group(&r, &v[i]);
         r.responded[i] = !why;

@@ -158,8 +158,6 @@ void mirror_groups_add(struct mirror_groups *groups, struct mirror_group g, stru
 // reliable only with `members`. A failure sets client_error; `groups` then still has the groups of the brokers that responded.
 int mirror_groups_of(struct client *c, const struct mirror_config *cfg, bool members,
                      struct mirror_groups *groups, struct arena *a);
-// Calls mirror_groups_of for the source, with `members`.
-int mirror_groups_list(struct session *s, struct mirror_groups *groups, struct arena *a);
 
 // A mirror topic whose groups' offsets are saved.
 struct mirror_saved_topic {
@@ -169,7 +167,6 @@ struct mirror_saved_topic {
 struct mirror_saving {
     const struct mirror_saved_topic *topics; // sorted by name
     uint32_t topics_n;
-    bool stable; // a group fails while a transaction has offsets pending for it in these topics
 };
 // Adds the selected groups that have saved offsets in these topics.
 void mirror_groups_saved(struct session *s, const struct mirror_saving *what, struct mirror_groups *groups,
