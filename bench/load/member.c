@@ -16,6 +16,7 @@
 #include <stdlib.h>
 
 #include "bench/load/reconciled.h"
+#include "engine/base/backoff.h"
 #include "engine/base/kerr.h"
 #include "engine/base/must.h"
 #include "engine/base/rand.h"
@@ -705,7 +706,7 @@ static void on_broken(struct link *l)
     }
     if (!m->down_since)
         m->down_since = now;
-    m->dial_at = now + SL_MIN((uint64_t)RETRY_NS << SL_MIN(m->dials, 8u), (uint64_t)DIAL_MAX_NS);
+    m->dial_at = now + backoff_nth(m->dials, RETRY_NS, DIAL_MAX_NS);
     m->dials++;
     view_want(m->w->view);
     timer_set(m->w->r, &m->timer, m->dial_at);

@@ -3,6 +3,7 @@
 #include <errno.h>
 
 #include "bench/load/run.h"
+#include "engine/base/backoff.h"
 #include "engine/base/time_units.h"
 
 enum { PAUSE_NS = 20 * MS, PAUSE_MAX_NS = 500 * MS, CLOSING_NS = 5 * MS };
@@ -105,7 +106,7 @@ void redial_start(struct redial *rd)
         return;
     if (!rd->since)
         rd->since = now_of(rd);
-    again_in(rd, SL_MIN((uint64_t)PAUSE_NS << SL_MIN(rd->tries, 10u), (uint64_t)PAUSE_MAX_NS));
+    again_in(rd, backoff_nth(rd->tries, PAUSE_NS, PAUSE_MAX_NS));
     rd->tries++;
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/base/backoff.h"
 #include "engine/base/kerr.h"
 #include "engine/base/time_units.h"
 #include "engine/client/pipeline.h"
@@ -92,7 +93,7 @@ uint32_t client_swap_timeout(struct client *c, uint32_t ms)
 
 bool client_pause(struct client *c, uint32_t tries, uint64_t deadline)
 {
-    uint64_t pause = SL_MIN((uint64_t)PAUSE_MS << SL_MIN(tries, 10u), (uint64_t)PAUSE_MAX_MS) * MS;
+    uint64_t pause = backoff_nth(tries, PAUSE_MS, PAUSE_MAX_MS) * MS;
     if (c->given_up || io_now_ns(reactor_io(c->r)) + pause >= deadline)
         return false;
     fiber_sleep(pause);

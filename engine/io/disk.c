@@ -1,5 +1,6 @@
 #include "engine/io/disk.h"
 
+#include "engine/base/backoff.h"
 #include "engine/base/canary.h"
 #include "engine/base/time_units.h"
 
@@ -167,7 +168,7 @@ static void follow_overlap(struct disk *d, uint64_t now, uint64_t usual, bool qu
     struct disk_learner *l = &d->learner;
     if (LOAD(d->overlap) > 1 && queues) {
         l->overlap_at = now + l->backoff_ns;
-        l->backoff_ns = SL_MIN(2 * l->backoff_ns, BACKOFF_MAX_NS);
+        l->backoff_ns = backoff_next(l->backoff_ns, BACKOFF_NS, BACKOFF_MAX_NS);
     } else if (LOAD(d->overlap) > 1) {
         l->backoff_ns = SL_MAX(l->backoff_ns / 2, BACKOFF_NS);
     }

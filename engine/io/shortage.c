@@ -1,6 +1,7 @@
 // This file waits for descriptors, memory and threads; see shortage.h.
 #include "engine/io/shortage.h"
 
+#include "engine/base/backoff.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/time_units.h"
@@ -9,9 +10,9 @@
 
 #include <string.h>
 
-static const uint64_t PAUSE_NS = 10 * MS; // the first; then twice as long, DOUBLINGS times
+static const uint64_t PAUSE_NS = 10 * MS, PAUSE_MAX_NS = 160 * MS;
 static const uint64_t PROGRAM_NS = 2500 * MS, BROKER_NS = 10000 * MS;
-enum { DOUBLINGS = 4, QUIET_TRIES = 3 };
+enum { QUIET_TRIES = 3 };
 
 void shortage_set_starting(struct reactor *r)
 {
@@ -35,7 +36,7 @@ int shortage_given_up(const struct reactor *r)
 
 int shortage_now(struct reactor *r)
 {
-    return reactor_now(r) - r->shortage.last_at <= 2 * PAUSE_NS << DOUBLINGS ? r->shortage.last : 0;
+    return reactor_now(r) - r->shortage.last_at <= 2 * PAUSE_MAX_NS ? r->shortage.last : 0;
 }
 
 const char *shortage_hint(int err)
@@ -87,7 +88,7 @@ bool shortage_wait(struct shortage_wait *w, int err)
         SL_LOG_EVERY(10000, SL_ERROR, "io", "file operations wait: %s%s", strerror(-err), shortage_hint(err));
     if (err != -ENOMEM && r->shortage.relieve)
         r->shortage.relieve(r);
-    fiber_sleep_for_io(PAUSE_NS << SL_MIN(w->tries, (uint32_t)DOUBLINGS), w->since);
+    fiber_sleep_for_io(backoff_nth(w->tries, PAUSE_NS, PAUSE_MAX_NS), w->since);
     w->tries++;
     return true;
 }

@@ -16,6 +16,7 @@
 // backs off for up to replica.fetch.backoff.ms, and tries again with a new fetch session. It never gives up by itself.
 #include "engine/repl/repl_private.h"
 
+#include "engine/base/backoff.h"
 #include "proto/gen/fetch_request.h"
 #include "proto/gen/fetch_response.h"
 #include "proto/gen/keys.h"
@@ -42,8 +43,7 @@ static int32_t setting(const struct fetcher *f, enum cfg_key key)
 uint64_t fetcher_backoff(const struct fetcher *f, uint32_t failures)
 {
     uint64_t most = (uint64_t)SL_MAX(setting(f, CFG_REPLICA_FETCH_BACKOFF_MS), 1);
-    uint64_t ms = (uint64_t)BACKOFF_FIRST_MS << SL_MIN(failures, 30u);
-    return SL_MIN(ms, most) * REPL_MS;
+    return backoff_nth(failures, BACKOFF_FIRST_MS, most) * REPL_MS;
 }
 
 // ---- one round --------------------------------------------------------------------------------------------------------------

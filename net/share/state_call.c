@@ -1,6 +1,7 @@
 // See state_call.h.
 #include "net/share/state_call.h"
 
+#include "engine/base/backoff.h"
 #include "net/cluster/cluster.h"
 
 enum { PAUSE_FIRST_MS = 5, PAUSE_MAX_MS = 200, CALLS_AT_ONCE = 32 };
@@ -27,7 +28,7 @@ static void end(struct share_call *c)
 
 static void try_later(struct share_call *c)
 {
-    c->pause_ms = SL_MIN(SL_MAX(c->pause_ms * 2, (uint32_t)PAUSE_FIRST_MS), (uint32_t)PAUSE_MAX_MS);
+    c->pause_ms = backoff_next(c->pause_ms, PAUSE_FIRST_MS, PAUSE_MAX_MS);
     timer_set(c->net->r, &c->again, reactor_now(c->net->r) + c->pause_ms * 1000000ull);
 }
 

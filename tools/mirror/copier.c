@@ -4,6 +4,7 @@
 // A periodic fiber sleeps on its alarm, runs one round, and sets the alarm again; other fibers can bring the alarm forward. A failed
 // round is retried with exponential backoff for as long as the copier runs. From the second failure in a row it is logged, and shown in
 // the status. Stopping aborts all requests, waits for the fibers and saves nothing: the next copier continues at the target's log ends.
+#include "engine/base/backoff.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
 #include "engine/base/sort.h"
@@ -16,7 +17,7 @@ enum {
     CONTROL_TIMEOUT_MS = 10000,
     DATA_TIMEOUT_MS = 30000,
     RETRY_MS = 100,
-    RETRY_DOUBLINGS = 5,
+    RETRY_MAX_MS = 3200,
     STACK = 256 << 10,
 };
 
@@ -63,8 +64,7 @@ void mirror_repeat(struct mirror *m, struct alarm *alarm, uint32_t ms,
             sl_log(SL_WARN, "mirror", "request failed, retrying mirror=%s error=%s", m->s.cfg.name,
                    m->s.error);
         mirror_trouble_set(trouble, lasting ? MIRROR_FAILING : MIRROR_OK, m->s.error);
-        mirror_wake(m, alarm,
-                    rc ? SL_MIN(ms, (uint32_t)RETRY_MS << SL_MIN(failures, (uint32_t)RETRY_DOUBLINGS)) : ms);
+        mirror_wake(m, alarm, rc ? SL_MIN(ms, backoff_nth(failures, RETRY_MS, RETRY_MAX_MS)) : ms);
     }
     fiber_wait_done(&m->fibers);
 }

@@ -10,12 +10,13 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/base/backoff.h"
 #include "engine/base/canary.h"
 #include "engine/base/kerr.h"
 #include "engine/base/log.h"
 #include "tools/mirror/copier_private.h"
 
-enum { RETRY_MS = 20, RETRY_DOUBLINGS = 8, SAMPLES_PER_LAG = 8 };
+enum { RETRY_MS = 20, RETRY_MAX_MS = 5120, SAMPLES_PER_LAG = 8 };
 
 // Invalidates the partition's requests that are under way, and schedules its next attempt in `ms`.
 static void reset_after(struct mirror *m, struct part *p, uint64_t ms)
@@ -46,7 +47,7 @@ void mirror_part_fail(struct mirror *m, struct part *p, const char *fmt, ...)
     mirror_trouble_set(&p->failure, MIRROR_FAILING, why);
     if (!p->failures++)
         p->failing_ns = reactor_now(m->s.r);
-    uint32_t pause = (uint32_t)RETRY_MS << SL_MIN(p->failures - 1, (uint32_t)RETRY_DOUBLINGS);
+    uint32_t pause = backoff_nth(p->failures - 1, RETRY_MS, RETRY_MAX_MS);
     reset_after(m, p, SL_MIN(pause, m->s.cfg.report_ms));
 }
 

@@ -13,6 +13,7 @@
 // broker, where no other coordinator could be meant. In a cluster it says that this coordinator has a successor.
 #include "engine/coord/txn/txns.h"
 
+#include "engine/base/backoff.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/point.h"
@@ -133,7 +134,8 @@ static void end_or_retry(struct txn_finish *f)
         all &= f->targets[i].done;
     if (f->e && !all) {
         timer_set(f->env->r, &f->again, reactor_now(f->env->r) + f->pause_ms * 1000000ull);
-        f->pause_ms = SL_MIN(f->pause_ms * 2, (uint32_t)(f->env->peers ? CLUSTER_PAUSE_MS : MOST_PAUSE_MS));
+        f->pause_ms =
+            backoff_next(f->pause_ms, FIRST_PAUSE_MS, f->env->peers ? CLUSTER_PAUSE_MS : MOST_PAUSE_MS);
         return;
     }
     if (f->e)

@@ -14,6 +14,8 @@
 // blocks alone. So the whole write is made again by flag, and its result is the caller's.
 #include "engine/io/uring/uring_private.h"
 
+#include "engine/base/backoff.h"
+
 enum { SMALL = 64 << 10, LATE_US = 2500, LATE_IN_A_ROW = 2, LINKED_LOOK = 64 };
 enum { HOLD_MIN_MS = 1000, HOLD_MAX_MS = 32000 };
 // New blocks of a segment need the kernel's worker in any case, and linking them costs CPU.
@@ -70,11 +72,6 @@ bool up_synced_follow(struct uring *u, struct io_op *op, int32_t written)
     return true;
 }
 
-static uint32_t longer(uint32_t hold_ms)
-{
-    return SL_MIN(SL_MAX(hold_ms * 2, (uint32_t)HOLD_MIN_MS), (uint32_t)HOLD_MAX_MS);
-}
-
 static void took_linked(struct up_synced *s, uint64_t now, bool late)
 {
     s->linked_late = (uint8_t)(s->linked_late + late);
@@ -86,7 +83,7 @@ static void took_linked(struct up_synced *s, uint64_t now, bool late)
         return;
     s->linked = false;
     s->late = 0;
-    s->crowded_ms = longer(s->crowded_ms);
+    s->crowded_ms = backoff_next(s->crowded_ms, HOLD_MIN_MS, HOLD_MAX_MS);
     s->crowded_until_us = now + s->crowded_ms * 1000ull;
 }
 
@@ -112,7 +109,7 @@ void up_synced_took(struct uring *u, const struct up_op *o)
     if (s->linked || s->late < LATE_IN_A_ROW || now < s->crowded_until_us)
         return;
     s->linked = true;
-    s->hold_ms = longer(s->hold_ms);
+    s->hold_ms = backoff_next(s->hold_ms, HOLD_MIN_MS, HOLD_MAX_MS);
     s->until_us = now + s->hold_ms * 1000ull;
 }
 

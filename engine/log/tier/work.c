@@ -18,6 +18,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "engine/base/backoff.h"
 #include "engine/base/time_units.h"
 
 // The bounds of a failed job's backoff, and the number of rounds within which a partition is listed after a failed PUT.
@@ -112,7 +113,7 @@ static int relist(struct tier *t)
     if (rc)
         return rc;
     t->surveyed = true;
-    t->relist_ns = SL_MIN(SL_MAX(2 * t->relist_ns, t->env->host->interval_ns), DAY);
+    t->relist_ns = backoff_next(t->relist_ns, t->env->host->interval_ns, DAY);
     t->relist_at = reactor_now(t->env->r) + t->relist_ns;
     if (!SL_CANARY(TIER_SWEEP_ONCE))
         tier_sweep_again(t);
@@ -175,8 +176,7 @@ static void retry_due(struct timer *timer)
 static void retry_later(struct tier_job *j)
 {
     struct tier_env *env = j->t->env;
-    uint64_t most = SL_MIN((uint64_t)RETRY_FIRST_MS << SL_MIN(j->failures, 16u), (uint64_t)RETRY_MOST_MS),
-             dice;
+    uint64_t most = backoff_nth(j->failures, RETRY_FIRST_MS, RETRY_MOST_MS), dice;
     io_random(reactor_io(env->r), &dice, sizeof(dice));
     j->failures++;
     uint64_t pause = SL_MIN((RETRY_FIRST_MS / 2 + dice % most) * MS, env->host->interval_ns);

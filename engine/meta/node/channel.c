@@ -9,6 +9,7 @@
 // (meta.controller), which runs it in a new fiber and then replies.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/base/backoff.h"
 #include "proto/gen/allocate_producer_ids_response.h"
 #include "proto/gen/alter_partition_response.h"
 #include "proto/gen/assign_replicas_to_dirs_response.h"
@@ -161,8 +162,8 @@ static int try_once(struct node *n, struct meta_ask *a, uint64_t deadline)
 int channel_call(struct node *n, struct meta_ask *a)
 {
     uint64_t deadline = node_in(n, a->timeout_ms);
-    for (int pause = BACKOFF_MIN_MS; n->phase != NODE_CLOSED;
-         pause = SL_MIN(pause * 2, (int)BACKOFF_MAX_MS)) {
+    for (uint32_t pause = BACKOFF_MIN_MS; n->phase != NODE_CLOSED;
+         pause = backoff_next(pause, BACKOFF_MIN_MS, BACKOFF_MAX_MS)) {
         int rc = try_once(n, a, deadline);
         if (rc != -EAGAIN)
             return rc;

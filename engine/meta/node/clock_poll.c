@@ -9,6 +9,7 @@
 // A node that fails or responds too late is left out. If that leaves no majority, the poll is discarded and repeated with a backoff.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/base/backoff.h"
 #include "engine/base/must.h"
 #include "engine/client/node_clock.h"
 #include "engine/io/expiry_clock.h"
@@ -157,7 +158,7 @@ void clock_poll_fiber(void *node)
     struct node *n = node;
     uint64_t polled_at = 0;
     uint32_t polled_count = 0;
-    int64_t retry_ms = FIRST_LOOK_MS;
+    uint32_t retry_ms = FIRST_LOOK_MS;
     while (!node_leaving(n)) {
         struct target targets[STEADY_PEERS_MAX];
         struct raft_node voters[RAFT_VOTERS_MAX];
@@ -174,7 +175,7 @@ void clock_poll_fiber(void *node)
             retry_ms = FIRST_LOOK_MS;
         } else {
             node_pause(n, retry_ms);
-            retry_ms = SL_MIN(2 * retry_ms, (int64_t)UNSURE_MS);
+            retry_ms = backoff_next(retry_ms, FIRST_LOOK_MS, UNSURE_MS);
         }
     }
     fiber_wait_done(&n->fibers);

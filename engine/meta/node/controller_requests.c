@@ -7,6 +7,7 @@
 // pauses from 100 ms to 5 s. AllocateProducerIds returns its error to the caller.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/base/backoff.h"
 #include "engine/config/controller_listeners.h"
 #include "engine/meta/capacity.h"
 #include "engine/meta/guard_rails.h"
@@ -162,7 +163,7 @@ static bool register_controller(struct node *n)
 void requests_fiber(void *node)
 {
     struct node *n = node;
-    int pause = PAUSE_MIN_MS;
+    uint32_t pause = PAUSE_MIN_MS;
     meta_random_id(n->m, &n->m->incarnation);
     while (!node_leaving(n)) {
         int64_t published = n->published;
@@ -173,7 +174,8 @@ void requests_fiber(void *node)
         else
             fiber_cond_wait(&n->changed, node_in(n, IDLE_MS));
         // New replicas wait for their assignment, so the pause grows only while the metadata does not advance.
-        pause = sent && published == n->published ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
+        pause = sent && published == n->published ? backoff_next(pause, PAUSE_MIN_MS, PAUSE_MAX_MS)
+                                                  : PAUSE_MIN_MS;
     }
     fiber_wait_done(&n->fibers);
 }

@@ -13,6 +13,7 @@
 // which takes it out of every ISR. It does not bounce for a disk that is only slow, or if that would cause an unclean election.
 #include "engine/meta/node/node_private.h"
 
+#include "engine/base/backoff.h"
 #include "engine/base/must.h"
 #include "engine/meta/successors.h"
 #include "proto/gen/alter_partition_request.h"
@@ -536,7 +537,7 @@ void resign_fiber(void *node)
 {
     struct node *n = node;
     int64_t asked_by = -1; // the offset of the image on which the last request was based
-    int pause = PAUSE_MIN_MS;
+    uint32_t pause = PAUSE_MIN_MS;
     while (!node_leaving(n)) {
         int64_t offset = n->m->image->pub.offset;
         wishes_drop(n, false);
@@ -545,7 +546,7 @@ void resign_fiber(void *node)
             fiber_cond_wait(&n->changed, node_in(n, IDLE_MS));
             continue;
         }
-        pause = offset == asked_by ? SL_MIN(pause * 2, (int)PAUSE_MAX_MS) : PAUSE_MIN_MS;
+        pause = offset == asked_by ? backoff_next(pause, PAUSE_MIN_MS, PAUSE_MAX_MS) : PAUSE_MIN_MS;
         asked_by = offset;
         node_pause(n, pause);
     }

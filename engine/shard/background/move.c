@@ -11,6 +11,7 @@
 // If the switch fails or takes too long, it is undone, and tried again after a growing pause. If a directory has failed or the copy
 // cannot succeed, the copy is deleted and the partition stays. If it is unknown whether step 4 is durable, both directories go offline.
 // After a restart, move_resume finds the unfinished copies and begins their moves again.
+#include "engine/base/backoff.h"
 #include "engine/base/canary.h"
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
@@ -29,7 +30,7 @@ enum {
     IDLE_MS = 50,   // between two checks while a move cannot go on
     HOLD_MS = 2000, // the longest wait of a switch for the log's other work, and again for the metadata
     RETRY_MS = 100, // the pause after a failure; doubled with each one
-    RETRY_DOUBLINGS = 8,
+    RETRY_MAX_MS = 25600,
     REST_BYTES = 2 << 20, // the most that may be left for the switch to copy; doubled with each round
     REST_MS = 250,        // the time that the switch may take to copy it; doubled with each failure
     REST_DOUBLINGS = 5,
@@ -400,7 +401,7 @@ static void step_failed(struct move *m, int rc)
         discard(m);
         return;
     }
-    m->not_before = now_of(m) + (RETRY_MS * MS << SL_MIN(m->failures, (uint32_t)RETRY_DOUBLINGS));
+    m->not_before = now_of(m) + backoff_nth(m->failures, RETRY_MS, RETRY_MAX_MS) * MS;
     m->failures++;
     SL_LOG_EVERY(10000, SL_WARN, "shard", "move is tried again partition=%s-%d to=%s error=%s",
                  log_topic(p->log), p->key.partition, m->to->cfg.dir,

@@ -14,6 +14,7 @@
 // log directory goes offline. After other errors, such as a full disk, the repair is tried again.
 #include "engine/shard/shard_private.h"
 
+#include "engine/base/backoff.h"
 #include "engine/base/must.h"
 #include "engine/base/path_sizes.h"
 #include "engine/base/time_units.h"
@@ -455,7 +456,7 @@ static void visit(struct part *p)
     struct damage *d = p->damage;
     bool rechecks = d->counted && !d->repairing && now_of(p) >= d->recheck_at;
     if (rechecks) {
-        d->recheck_ns = SL_MIN(2 * d->recheck_ns, RECHECK_MAX_NS);
+        d->recheck_ns = backoff_next(d->recheck_ns, RECHECK_NS, RECHECK_MAX_NS);
         d->recheck_at = now_of(p) + d->recheck_ns;
     }
     follow_setting(p);

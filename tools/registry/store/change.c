@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "engine/base/backoff.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
@@ -218,7 +219,7 @@ static int append(struct attempt *t)
         g->doubt = (struct registry_doubt){.offset = -1};
     g->conflicts++;
     (void)snprintf(t->failure, sizeof(t->failure), "other changes kept coming first");
-    return retry_after(t, SL_MIN(BACKOFF_NS << SL_MIN(t->conflicts++, 8u), BACKOFF_MAX));
+    return retry_after(t, backoff_nth(t->conflicts++, BACKOFF_NS, BACKOFF_MAX));
 }
 
 static int write_batch(struct attempt *t)

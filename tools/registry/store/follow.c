@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "engine/base/backoff.h"
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
 #include "engine/base/must.h"
@@ -270,7 +271,7 @@ static void follow(void *arg)
         else
             note_success(g, began);
         fiber_cond_broadcast(&g->changed);
-        uint64_t pause = g->failures ? SL_MIN(RETRY_NS << SL_MIN(g->failures - 1, 8u), RETRY_MAX) : IDLE_NS;
+        uint64_t pause = g->failures ? backoff_nth(g->failures - 1, RETRY_NS, RETRY_MAX) : IDLE_NS;
         (void)FIBER_AWAIT(&g->changed, reactor_now(g->r) + pause,
                           g->stopping || (!g->failures && g->wanted > g->begun));
     }
