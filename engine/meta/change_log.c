@@ -25,19 +25,9 @@ static bool has_line(struct tally *t)
 }
 
 // ---- partitions ---------------------------------------------------------------------------------------------------------
-struct brokers {
-    const int32_t *v;
-    uint32_t n;
-};
-#define LIST_OF(p, list)   ((struct brokers){(p)->list, (p)->list##_n})
-#define DIFFER(a, b, list) differ(LIST_OF(a, list), LIST_OF(b, list))
+#define DIFFER(a, b, list) (!ids_equal(IDS(a, list), IDS(b, list)))
 
-static bool differ(struct brokers a, struct brokers b)
-{
-    return a.n != b.n || (a.n && memcmp(a.v, b.v, a.n * sizeof(*a.v)) != 0);
-}
-
-static void put_brokers(struct sbuf *out, struct brokers a)
+static void put_brokers(struct sbuf *out, struct ids a)
 {
     sbuf_putc(out, '[');
     for (uint32_t i = 0; i < a.n; i++)
@@ -46,12 +36,12 @@ static void put_brokers(struct sbuf *out, struct brokers a)
 }
 
 // Prints " name=[old]->[new]". An unchanged list is printed once, and only if `always` is set.
-static void put_change(struct sbuf *out, const char *name, struct brokers was, struct brokers is, bool always)
+static void put_change(struct sbuf *out, const char *name, struct ids was, struct ids is, bool always)
 {
-    if (!always && !differ(was, is))
+    if (!always && ids_equal(was, is))
         return;
     sbuf_printf(out, " %s=", name);
-    if (differ(was, is)) {
+    if (!ids_equal(was, is)) {
         put_brokers(out, was);
         sbuf_puts(out, "->");
     }
@@ -95,11 +85,11 @@ static void log_partition_change(struct tally *t, const struct meta_topic *topic
     if (was->leader_epoch != is->leader_epoch)
         sbuf_printf(&text, "%d->", was->leader_epoch);
     sbuf_printf(&text, "%d", is->leader_epoch);
-    put_change(&text, "isr", LIST_OF(was, isr), LIST_OF(is, isr), true);
-    put_change(&text, "elr", LIST_OF(was, elr), LIST_OF(is, elr), is->elr_n);
-    put_change(&text, "replicas", LIST_OF(was, replicas), LIST_OF(is, replicas), moved != NULL);
-    put_change(&text, "adding", LIST_OF(was, adding), LIST_OF(is, adding), false);
-    put_change(&text, "removing", LIST_OF(was, removing), LIST_OF(is, removing), false);
+    put_change(&text, "isr", IDS(was, isr), IDS(is, isr), true);
+    put_change(&text, "elr", IDS(was, elr), IDS(is, elr), is->elr_n);
+    put_change(&text, "replicas", IDS(was, replicas), IDS(is, replicas), moved != NULL);
+    put_change(&text, "adding", IDS(was, adding), IDS(is, adding), false);
+    put_change(&text, "removing", IDS(was, removing), IDS(is, removing), false);
     const char *event = leader ? "leader changed" : isr ? "ISR changed" : "ELR changed";
     sl_log(SL_INFO, t->module, "%s partition=%s-%u leader=%s partition_epoch=%d", moved ? moved : event,
            topic->name, index, sbuf_cstr(&text), is->partition_epoch);

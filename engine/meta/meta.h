@@ -21,7 +21,15 @@ enum { META_MESSAGE_MAX = 512 };             // error texts, cut at this length
 extern const struct sl_uuid meta_topic_uuid; // AAAAAAAAAAAAAAAAAAAAAQ
 
 // Why the controller asks a leader to hand over (docs/internals/hand-over.md). These numbers are stored.
-enum meta_hand_over { META_HAND_OVER_NONE, META_HAND_OVER_ELECTION, META_HAND_OVER_MOVE };
+enum meta_hand_over {
+    META_HAND_OVER_NONE = 0,
+    META_HAND_OVER_ELECTION = 1,
+    META_HAND_OVER_MOVE = 2,
+    // An election that rule_repeat_hand_overs has repeated once, and withdraws the next time.
+    META_HAND_OVER_OLD_ELECTION = 3,
+    // The preferred leader is back after a restart, and nobody has asked for an election.
+    META_HAND_OVER_RETURN = 4,
+};
 struct meta_partition {
     int32_t leader, leader_epoch, partition_epoch;
     bool recovering; // LeaderRecoveryState: elected uncleanly, and the leader has not reported yet

@@ -51,6 +51,22 @@ enum { RESOURCE_NAME_MAX = 2048, QUOTA_KEY_MAX = 1024, KEPT_KEY_MAX = 1024 };
 enum { NO_LEADER = -1, NO_LEADER_CHANGE = -2 };
 enum { PID_BLOCK = 1000, MAX_RECORDS_PER_OP = 10000 };
 
+// A list of broker ids.
+struct ids {
+    const int32_t *v;
+    uint32_t n;
+};
+#define IDS(p, list) ((struct ids){(p)->list, (uint32_t)(p)->list##_n})
+static inline bool ids_have(struct ids a, int32_t id)
+{
+    return meta_ids_have(a.v, a.n, id);
+}
+// The order counts.
+static inline bool ids_equal(struct ids a, struct ids b)
+{
+    return a.n == b.n && (!a.n || !memcmp(a.v, b.v, a.n * sizeof(*a.v)));
+}
+
 struct draft_part {
     struct meta_partition p; // arrays in the drafts' arena, or the frozen topic's
     bool exists;

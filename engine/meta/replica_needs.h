@@ -16,8 +16,6 @@ enum {
     META_HAND_OVER_FURTHEST = 3, // names the follower that is furthest behind, not just any
     META_HAND_OVER_DECLINES = 4, // ignores META_HAND_OVER_RETURN where producers could lose records
 };
-// A value of meta_partition.hand_over: the preferred leader is back after a restart, and nobody has asked for an election.
-enum { META_HAND_OVER_RETURN = 4 };
 // The node detects dead network links (node/reach.c).
 #define META_FEATURE_LINKS "sluice.links"
 // The broker's *progress* is appended to this name: a counter that detects a rolled-back disk (node/progress.c), and is too large for a

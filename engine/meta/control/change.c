@@ -24,11 +24,6 @@ enum { MV_QUIET_SHRINK = 12 }; // 3.6-IV0: a smaller ISR no longer raises the le
 static const struct ids NOBODY = {NULL, 0};
 
 // ---- lists of brokers ---------------------------------------------------------------------------------------------------
-bool ids_equal(struct ids a, struct ids b)
-{
-    return a.n == b.n && (!a.n || !memcmp(a.v, b.v, a.n * sizeof(*a.v)));
-}
-
 bool ids_within(struct ids a, struct ids b)
 {
     for (uint32_t i = 0; i < a.n; i++)
@@ -315,9 +310,9 @@ bool change_may_return(const struct change *c)
 // at its first run, and an election at its second.
 static void plan(struct change *c)
 {
-    bool can_hand_over = change_can_hand_over(c), is_old = c->was->hand_over == HAND_OVER_OLD_ELECTION;
+    bool can_hand_over = change_can_hand_over(c), is_old = c->was->hand_over == META_HAND_OVER_OLD_ELECTION;
     int8_t election =
-        !c->preferred && (is_old || c->repeats) ? HAND_OVER_OLD_ELECTION : META_HAND_OVER_ELECTION;
+        !c->preferred && (is_old || c->repeats) ? META_HAND_OVER_OLD_ELECTION : META_HAND_OVER_ELECTION;
     c->preferred |=
         can_hand_over && (c->was->hand_over == META_HAND_OVER_ELECTION || (is_old && !c->repeats));
     c->returns |= c->was->hand_over == META_HAND_OVER_RETURN && !c->repeats;

@@ -128,25 +128,10 @@ static inline bool broker_serves(const struct meta_broker *b)
 }
 
 // ---- change.c: one partition --------------------------------------------------------------------------------------------
-// A list of broker ids.
-struct ids {
-    const int32_t *v;
-    uint32_t n;
-};
-#define IDS(p, list) ((struct ids){(p)->list, (uint32_t)(p)->list##_n})
-static inline bool ids_have(struct ids a, int32_t id)
-{
-    return meta_ids_have(a.v, a.n, id);
-}
-bool ids_equal(struct ids a, struct ids b);  // the order counts
 bool ids_within(struct ids a, struct ids b); // whether `a` is a subset of `b`
 // Difference and union. The results keep the order of `a`, and are in the decision's memory.
 struct ids ids_without(struct decision *d, struct ids a, struct ids b);
 struct ids ids_join(struct decision *d, struct ids a, struct ids b);
-
-// A further value of meta_partition.hand_over: an election that rule_repeat_hand_overs has repeated once, and withdraws the next time.
-// It is stored in records like the values of enum meta_hand_over.
-enum { HAND_OVER_OLD_ELECTION = META_HAND_OVER_MOVE + 1 };
 
 // The change of one partition. change_begin fills in the present state, the caller edits what it wants, change_settle elects, and
 // change_record adds the record.
