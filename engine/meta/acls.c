@@ -8,6 +8,7 @@
 // (capacity.h), or the append fails. Startup fails if the metadata has ACLs and no authorizer is configured.
 #include "engine/meta/acls.h"
 
+#include "engine/base/must.h"
 #include "engine/meta/capacity.h"
 #include "engine/meta/meta_private.h"
 #include "proto/gen/access_control_entry_record.h"
@@ -182,14 +183,6 @@ int acls_check_enforced(const struct meta *m, char *err, size_t cap)
 }
 
 // ---- the controller's operation --------------------------------------------------------------------------------------
-static void *alloc_array(struct meta_acls *q, size_t n, size_t size)
-{
-    void *p = arena_zalloc(&q->arena, (n + 1) * size);
-    if (!p)
-        sl_panic("meta: out of memory for ACLs");
-    return p;
-}
-
 static void refuse(struct meta_acls *q, int16_t error, const char *message)
 {
     q->error = error;
@@ -206,7 +199,7 @@ static int by_acl(const void *a, const void *b)
 // Adds a record for each new ACL. Sorting finds the duplicates within the request; those and existing ACLs are skipped.
 static void create_all(struct meta *m, struct meta_acls *q, struct recs *rs)
 {
-    struct meta_acl_item **sorted = alloc_array(q, q->n, sizeof(struct meta_acl_item *));
+    struct meta_acl_item **sorted = must_array(&q->arena, q->n, sizeof(struct meta_acl_item *));
     struct capacity_growth growth = {0};
     char why[META_MESSAGE_MAX];
     for (uint32_t i = 0; i < q->n; i++)
@@ -240,12 +233,12 @@ static bool remove_matching(const struct acl_set *set, struct meta_acls *q, stru
     if (count > *left)
         return false;
     *left -= count;
-    it->changed = alloc_array(q, count, sizeof(*it->changed));
+    it->changed = must_array(&q->arena, count, sizeof(*it->changed));
     for (const struct acl *a = range; it->changed_n < count; a++) {
         if (!acl_matches(&it->acl, a))
             continue;
         it->changed[it->changed_n] = *a;
-        texts_move(&it->changed[it->changed_n++], alloc_array(q, text_size(a), 1));
+        texts_move(&it->changed[it->changed_n++], must_array(&q->arena, text_size(a), 1));
         if (!gone[a - all])
             recs_add(rs, REC_REMOVE_ACL, 0, &(struct kp_remove_access_control_entry_record){.id = a->id});
         gone[a - all] = true;
@@ -258,7 +251,7 @@ static void remove_all(struct meta *m, struct meta_acls *q, struct recs *rs)
 {
     uint32_t n, left = 10 * META_ACLS_MAX; // filters may overlap, and each lists all that it matches
     (void)acl_set_all(m->acls->set, &n);
-    bool *gone = alloc_array(q, n, sizeof(*gone));
+    bool *gone = must_array(&q->arena, n, sizeof(*gone));
     for (uint32_t i = 0, matched = 0; i < q->n && !q->error; i++) {
         if (matched >= MATCHES_PER_TURN) {
             fiber_yield();

@@ -7,6 +7,7 @@
 // request is carried out later.
 #include "engine/repl/repl_private.h"
 
+#include "engine/base/must.h"
 #include "proto/gen/alter_partition_request.h"
 #include "proto/gen/alter_partition_response.h"
 #include "proto/gen/keys.h"
@@ -29,14 +30,6 @@ struct alter {
     uint64_t due; // monotonic ns at which the first proposal that was left out is due; UINT64_MAX: none
 };
 
-static void *array(struct alter *a, size_t n, size_t size)
-{
-    void *p = arena_zalloc(&a->arena, n * size);
-    if (!p)
-        sl_panic("repl: out of memory for a request");
-    return p;
-}
-
 // Adds a proposal to the request, unless it was sent lately or the request is full.
 static void add(void *arg, struct part *p, struct leader_proposal *q)
 {
@@ -54,7 +47,7 @@ static void add(void *arg, struct part *p, struct leader_proposal *q)
     if (!m->topics_n || !sl_uuid_eq(&m->topics[m->topics_n - 1].topic_id, &q->topic_id))
         m->topics[m->topics_n++] = (out_topic){.topic_id = q->topic_id, .partitions = o};
     m->topics[m->topics_n - 1].partitions_n++;
-    out_member *members = array(a, q->peers_n + 1, sizeof(*members)), *next = members;
+    out_member *members = must_array(&a->arena, q->peers_n + 1, sizeof(*members)), *next = members;
     *next++ = (out_member){.broker_id = m->broker_id, .broker_epoch = m->broker_epoch};
     for (uint32_t i = 0; i < q->peers_n; i++)
         next += leader_proposed(p, i, &next->broker_id, &next->broker_epoch);
@@ -107,9 +100,9 @@ static uint64_t alter_once(struct replicator *x)
     struct alter a = {
         .x = x, .request = {.broker_id = img->node_id, .broker_epoch = img->broker_epoch}, .due = UINT64_MAX};
     arena_init(&a.arena, REPL_ARENA_MAX);
-    a.sent = array(&a, PARTS_MAX, sizeof(*a.sent));
-    a.parts = array(&a, PARTS_MAX, sizeof(*a.parts));
-    a.request.topics = array(&a, PARTS_MAX, sizeof(out_topic));
+    a.sent = must_array(&a.arena, PARTS_MAX, sizeof(*a.sent));
+    a.parts = must_array(&a.arena, PARTS_MAX, sizeof(*a.parts));
+    a.request.topics = must_array(&a.arena, PARTS_MAX, sizeof(out_topic));
     leader_each_proposal(x->shard, add, &a);
     if (a.n)
         ask(&a);

@@ -12,6 +12,7 @@
 #include "engine/repl/repl_private.h"
 
 #include "engine/base/canary.h"
+#include "engine/base/must.h"
 #include "engine/log/tier/tier.h"
 #include "engine/shard/watch.h"
 #include "proto/gen/fetch_request.h"
@@ -28,7 +29,6 @@ typedef struct kp_fetch_response_partition_data in_part;
 // How soon a partition is looked at again that is busy, or awaits a repair. RANGES_MAX: the most partitions for which one step of a round
 // sends ListOffsets.
 enum { BUSY_LOOK_MS = 5, REPAIR_LOOK_MS = 100, RANGES_MAX = 16 };
-enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_LATEST_TIERED = -5 };
 // How often a request visits the parked partitions too: for a log start that local retention has moved, and a repair that is due again.
 enum { REFRESH_MS = 1000 };
 // The longest wait of a request at the leader while this follower serves consumers and lacks the newest high watermark.
@@ -61,10 +61,7 @@ struct request_builder {
 
 static void *array(struct fetcher *f, uint32_t n, size_t size)
 {
-    void *p = arena_alloc(&f->arena, (n + 1) * size);
-    if (!p)
-        sl_panic("repl: out of memory for a fetch");
-    return p;
+    return must_have(arena_alloc(&f->arena, (n + 1) * size));
 }
 
 // Returns the monotonic ns from which the partition may be fetched, or UINT64_MAX if it has left this fetcher. If that is not after `now`,

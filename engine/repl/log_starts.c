@@ -6,6 +6,7 @@
 // failed request, a partition's error, and a result for an outdated leader epoch are ignored; the next round asks again.
 #include "engine/repl/repl_private.h"
 
+#include "engine/base/must.h"
 #include "engine/base/sort.h"
 #include "proto/gen/keys.h"
 #include "proto/gen/list_offsets_request.h"
@@ -17,7 +18,7 @@
 typedef struct kp_list_offsets_request_list_offsets_topic out_topic;
 typedef struct kp_list_offsets_request_list_offsets_partition out_part;
 
-enum { EVERY_MS = 1000, ASK_MS = 2000, OFFSET_EARLIEST = -2 };
+enum { EVERY_MS = 1000, ASK_MS = 2000 };
 
 // One partition of a request.
 struct start {
@@ -33,14 +34,6 @@ struct starts {
     struct start *v;              // NULL during the first pass, which only counts
     size_t n;
 };
-
-static void *array(struct starts *s, size_t n, size_t size)
-{
-    void *p = arena_zalloc(&s->arena, n * size);
-    if (!p)
-        sl_panic("repl: out of memory for a request");
-    return p;
-}
 
 static int by_name(const void *a, const void *b)
 {
@@ -62,7 +55,7 @@ static void add(void *arg, struct part *p)
         t->partitions[index].leader != s->leader)
         return;
     if (s->v) {
-        const char *name = memcpy(array(s, t->name_len + 1u, 1), t->name, t->name_len);
+        const char *name = memcpy(must_array(&s->arena, t->name_len + 1u, 1), t->name, t->name_len);
         s->v[s->n] = (struct start){kp_str_of(name), t->id, index, t->partitions[index].leader_epoch};
     }
     s->n++;
@@ -74,9 +67,9 @@ static bool collect(struct replicator *x, struct starts *s, struct kp_list_offse
     replica_each(x->shard, add, s);
     if (!s->n)
         return false;
-    out_part *parts = array(s, s->n, sizeof(*parts));
-    m->topics = array(s, s->n, sizeof(out_topic));
-    s->v = array(s, s->n, sizeof(*s->v));
+    out_part *parts = must_array(&s->arena, s->n, sizeof(*parts));
+    m->topics = must_array(&s->arena, s->n, sizeof(out_topic));
+    s->v = must_array(&s->arena, s->n, sizeof(*s->v));
     s->n = 0;
     replica_each(x->shard, add, s);
     sl_sort(s->v, s->n, sizeof(*s->v), by_name);

@@ -28,6 +28,8 @@ enum {
     REPL_ARENA_MAX = 256 << 20, // bytes for a request and its response, without records
     REPL_QUIET_FAILURES = 10,   // so many failures in a row are normal in an election, and are not logged
 };
+// The timestamps of ListOffsets that have a meaning of their own.
+enum { OFFSET_LATEST = -1, OFFSET_EARLIEST = -2, OFFSET_LATEST_TIERED = -5 };
 
 // The service of one reactor.
 struct replicator {

@@ -5,6 +5,7 @@
 // A decision's memory is one arena, which decision_end frees. Lack of memory is a panic.
 #include "engine/meta/control/control_private.h"
 
+#include "engine/base/must.h"
 #include "proto/gen/allocate_producer_ids_response.h"
 #include "proto/gen/alter_partition_reassignments_response.h"
 #include "proto/gen/alter_partition_response.h"
@@ -27,10 +28,7 @@ struct changed {
 
 void *control_array(struct arena *a, int64_t n, size_t size)
 {
-    void *p = arena_zalloc(a, (size_t)SL_MAX(n, (int64_t)0) * size);
-    if (!p)
-        sl_panic("controller: out of memory for a decision");
-    return p;
+    return must_array(a, (size_t)SL_MAX(n, (int64_t)0), size);
 }
 
 struct kp_str control_text(struct arena *a, const char *fmt, ...)

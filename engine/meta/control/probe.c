@@ -8,6 +8,7 @@
 
 #include "engine/client/link.h"
 #include "engine/base/log.h"
+#include "engine/base/must.h"
 
 #include <stdlib.h>
 
@@ -33,13 +34,6 @@ struct probes {
     struct reactor *r;
     struct list_node all;
 };
-
-static void *want(void *p)
-{
-    if (!p)
-        sl_panic("controller: out of memory for a probe");
-    return p;
-}
 
 static struct probe *find(struct probes *p, int32_t id)
 {
@@ -106,7 +100,7 @@ void probes_step(struct probes *p, const struct meta_image *img)
     for (uint32_t i = 0; i < img->brokers_n; i++) {
         if (img->brokers[i].id == img->node_id || find(p, img->brokers[i].id))
             continue;
-        struct probe *x = want(calloc(1, sizeof(*x)));
+        struct probe *x = must_calloc(1, sizeof(*x));
         x->id = img->brokers[i].id;
         list_push_back(&p->all, &x->node);
     }
@@ -144,7 +138,7 @@ int32_t probes_take_gone(struct probes *p)
 
 struct probes *probes_create(struct reactor *r)
 {
-    struct probes *p = want(calloc(1, sizeof(*p)));
+    struct probes *p = must_calloc(1, sizeof(*p));
     p->r = r;
     list_init(&p->all);
     return p;

@@ -21,13 +21,6 @@
 // The longest pause before another try, and the most requests to open logs that may stay in flight.
 enum { RETRY_MS = 1000, OPENING_MAX = 64 };
 
-static void *must(void *p)
-{
-    if (!p)
-        sl_panic("node: out of memory for the table of replicas");
-    return p;
-}
-
 // ---- the table of local logs ------------------------------------------------------------------------------
 struct held *held_find(const struct node *n, const struct sl_uuid *id)
 {
@@ -41,13 +34,13 @@ static struct held *held_get(struct node *n, const struct sl_uuid *id, uint32_t 
 {
     struct held *h = held_find(n, id);
     if (!h) {
-        h = must(calloc(1, sizeof(*h)));
+        h = must_calloc(1, sizeof(*h));
         h->id = *id;
         h->unsettled = true;
         HASH_ADD(hh, n->held, id, sizeof(h->id), h);
     }
     if (parts_n > h->parts_n) {
-        h->parts = must(realloc(h->parts, parts_n * sizeof(*h->parts)));
+        h->parts = must_have(realloc(h->parts, parts_n * sizeof(*h->parts)));
         memset(h->parts + h->parts_n, 0, (parts_n - h->parts_n) * sizeof(*h->parts));
         h->parts_n = parts_n;
     }
@@ -128,7 +121,7 @@ static bool remove_of_topic(struct node *n, struct meta_drop *run, struct held *
 {
     uint32_t count = 0;
     bool stray = t ? h->parts_n > t->partitions_n || h->unproven : !h->removed;
-    int32_t *ids = must(calloc(h->parts_n + 1, sizeof(*ids)));
+    int32_t *ids = must_calloc(h->parts_n + 1, sizeof(*ids));
     for (uint32_t i = 0; i < h->parts_n; i++) {
         if (reconcile_is_ours(n, t, i) || h->parts[i].sole != run->sole)
             continue;
@@ -254,8 +247,8 @@ static void open_of_topic(struct node *n, struct meta_open *run, struct held *h,
                           const struct meta_topic *t, struct placing *pl)
 {
     const struct meta *m = n->m;
-    bool *wanted = must(calloc(t->partitions_n + 1, sizeof(*wanted)));
-    int32_t *ids = must(calloc(t->partitions_n + 1, sizeof(*ids)));
+    bool *wanted = must_calloc(t->partitions_n + 1, sizeof(*wanted));
+    int32_t *ids = must_calloc(t->partitions_n + 1, sizeof(*ids));
     h->in_line = false;
     for (uint32_t i = 0; i < t->partitions_n; i++) {
         if (reconcile_is_ours(n, t, i))
