@@ -8,6 +8,7 @@
 #include "engine/base/vec.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 /* What an allocator returned, unless that is NULL. */
 static inline void *must_have(void *p)
@@ -31,5 +32,15 @@ static inline void *must_array(struct arena *a, size_t n, size_t size)
 
 /* VEC_ROOM: makes room for the element v[n] of a heap array. */
 #define MUST_ROOM(v, n, cap) ((void)must_have(VEC_ROOM(v, n, cap) ? (v) : NULL))
+
+/* The same for an array in the arena `a`. A full array is copied, and the old one stays in the arena. */
+#define MUST_ARENA_ROOM(a, v, n, cap)                                                                        \
+    do {                                                                                                     \
+        if ((n) == (cap)) {                                                                                  \
+            (cap) = 2 * (cap) + 2;                                                                           \
+            void *must_grown_ = must_array(a, cap, sizeof(*(v)));                                            \
+            (v) = (n) ? memcpy(must_grown_, v, (n) * sizeof(*(v))) : must_grown_;                            \
+        }                                                                                                    \
+    } while (0)
 
 #endif

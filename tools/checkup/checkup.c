@@ -24,11 +24,7 @@ struct checkup_node *checkup_add_node(struct checkup *k, int32_t id)
     struct checkup_node *n = checkup_node(k, id);
     if (n)
         return n;
-    if (k->nodes_n == k->nodes_cap) {
-        k->nodes_cap = 2 * k->nodes_cap + 4;
-        n = must_array(k->arena, k->nodes_cap, sizeof(*n));
-        k->nodes = k->nodes_n ? memcpy(n, k->nodes, k->nodes_n * sizeof(*n)) : n;
-    }
+    MUST_ARENA_ROOM(k->arena, k->nodes, k->nodes_n, k->nodes_cap);
     for (n = &k->nodes[k->nodes_n++]; n > k->nodes && n[-1].id > id; n--)
         *n = n[-1];
     *n = (struct checkup_node){.id = id, .lag = -1};

@@ -11,13 +11,7 @@
 
 static void add(struct mirror_acls *list, const struct acl *acl, struct arena *a)
 {
-    if (list->n == list->cap) {
-        const struct acl *old = list->v;
-        list->cap = list->cap * 2 + 16;
-        list->v = must_array(a, list->cap, sizeof(*old));
-        if (list->n)
-            memcpy(list->v, old, list->n * sizeof(*old));
-    }
+    MUST_ARENA_ROOM(a, list->v, list->n, list->cap);
     list->v[list->n++] = *acl;
 }
 

@@ -184,13 +184,7 @@ static void count_missed(struct mirror *m, struct part *p, int64_t from, int64_t
 static void add(struct following *f, struct kp_records records, int64_t skip_to, int64_t end)
 {
     struct load *l = f->load;
-    if (l->batches_n == l->batches_cap) {
-        const struct kp_append_at_request_batch *old = l->batches;
-        l->batches_cap = l->batches_cap * 4 + 4;
-        l->batches = must_have(arena_array(f->walk.arena, l->batches_cap, sizeof(*old)));
-        if (l->batches_n)
-            memcpy(l->batches, old, l->batches_n * sizeof(*old));
-    }
+    MUST_ARENA_ROOM(f->walk.arena, l->batches, l->batches_n, l->batches_cap);
     l->batches[l->batches_n++] = (struct kp_append_at_request_batch){
         .expected_end = f->p->sent_end, .records = records, .skip_to = skip_to};
     f->p->sent_end = end;

@@ -36,13 +36,7 @@ void mirror_groups_add(struct mirror_groups *groups, struct mirror_group g, stru
         else
             hi = mid;
     }
-    if (groups->n == groups->cap) {
-        struct mirror_group *old = groups->v;
-        groups->cap = groups->cap * 2 + 16;
-        groups->v = must_array(a, groups->cap, sizeof(g));
-        if (groups->n)
-            memcpy(groups->v, old, groups->n * sizeof(g));
-    }
+    MUST_ARENA_ROOM(a, groups->v, groups->n, groups->cap);
     memmove(&groups->v[lo + 1], &groups->v[lo], (groups->n++ - lo) * sizeof(g));
     g.name = arena_text(a, "%s", g.name);
     groups->v[lo] = g;

@@ -14,13 +14,7 @@ enum { SPARSE_RECORDS_MAX = 100000 };
 
 void mirror_spans_add(struct mirror_spans *s, struct mirror_span span, struct arena *a)
 {
-    if (s->n == s->cap) {
-        const struct mirror_span *old = s->v;
-        s->cap = s->cap * 2 + 2;
-        s->v = must_array(a, s->cap, sizeof(span));
-        if (s->n)
-            memcpy(s->v, old, s->n * sizeof(span));
-    }
+    MUST_ARENA_ROOM(a, s->v, s->n, s->cap);
     s->v[s->n++] = span;
 }
 

@@ -3,6 +3,7 @@
 
 #include "engine/base/arena.h"
 #include "engine/base/asan.h"
+#include "engine/base/must.h"
 #include "engine/base/rand.h"
 
 static void test_alloc(void **state)
@@ -28,6 +29,23 @@ static void test_alloc(void **state)
     }
     arena_free(&a);
     assert_int_equal(a.reserved, 0);
+}
+
+static void test_growing_array(void **state)
+{
+    struct arena a;
+    uint64_t *v = NULL;
+    uint32_t n = 0, cap = 0;
+    arena_init(&a, 0);
+    while (n < 1000) {
+        MUST_ARENA_ROOM(&a, v, n, cap);
+        assert_in_range(cap, n + 1, 2 * n + 2);
+        v[n] = UINT64_MAX - n;
+        n++;
+    }
+    for (uint32_t i = 0; i < n; i++)
+        assert_int_equal(v[i], UINT64_MAX - i);
+    arena_free(&a);
 }
 
 static void test_kinds(void **state)
@@ -139,8 +157,8 @@ static void test_poison(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_alloc),  cmocka_unit_test(test_kinds),
-        cmocka_unit_test(test_limit),  cmocka_unit_test(test_growth),
+        cmocka_unit_test(test_alloc),  cmocka_unit_test(test_kinds),         cmocka_unit_test(test_limit),
+        cmocka_unit_test(test_growth), cmocka_unit_test(test_growing_array),
 #ifdef SL_ASAN
         cmocka_unit_test(test_poison),
 #endif

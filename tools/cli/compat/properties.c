@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/must.h"
 #include "tools/cli/compat/compat.h"
 #include "tools/cli/profile.h"
 
@@ -10,12 +11,7 @@ static int take(void *arg, char *key, char *value, unsigned line)
 {
     struct properties *p = arg;
     (void)line;
-    if (p->n == p->cap) {
-        struct property *grown = arena_array(&p->c->arena, p->cap * 2ul + 16, sizeof(*grown));
-        memcpy(grown, p->all ? p->all : grown, p->n * sizeof(*grown));
-        p->all = grown;
-        p->cap = p->cap * 2 + 16;
-    }
+    MUST_ARENA_ROOM(&p->c->arena, p->all, p->n, p->cap);
     p->all[p->n++] = (struct property){arena_strndup(&p->c->arena, key, strlen(key)),
                                        arena_strndup(&p->c->arena, value, strlen(value)), false};
     return 0;

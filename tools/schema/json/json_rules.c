@@ -116,11 +116,7 @@ const struct json *rule_values(const struct rule *leaf, uint32_t *n)
 // ---- one subschema ------------------------------------------------------------------------------------------------------
 static void append(struct compiler *k, struct rule_list *list, struct rule *r)
 {
-    if (list->n == list->cap) {
-        list->cap = list->cap * 2 + 2;
-        struct rule **grown = must_array(&k->work->arena, list->cap, sizeof(*grown));
-        list->at = list->n ? memcpy(grown, list->at, list->n * sizeof(*grown)) : grown;
-    }
+    MUST_ARENA_ROOM(&k->work->arena, list->at, list->n, list->cap);
     list->at[list->n++] = r;
 }
 
