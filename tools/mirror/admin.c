@@ -146,6 +146,12 @@ const config_entry *mirror_find_setting(const config_list *s, const char *key)
     return e && e->value.n >= 0 ? e : NULL;
 }
 
+bool mirror_is_compacted(const config_list *s)
+{
+    const config_entry *policy = mirror_find_setting(s, "cleanup.policy");
+    return policy && memmem(policy->value.p, (size_t)policy->value.n, "compact", strlen("compact"));
+}
+
 bool mirror_setting_is_own(const config_entry *v)
 {
     return v->config_source == SOURCE_TOPIC;

@@ -32,6 +32,8 @@ const mirror_topic_metadata *mirror_find_topic(const struct kp_metadata_response
 int mirror_describe(struct client *c, const struct mirror_names *names, config_list *out, struct arena *a);
 // Returns NULL if the key is not listed or has no value, or if the topic's settings could not be read. Pure.
 const config_entry *mirror_find_setting(const config_list *s, const char *key);
+// Whether cleanup.policy is known and includes `compact`. Pure.
+bool mirror_is_compacted(const config_list *s);
 // Whether the value is the topic's own, and not inherited from its brokers. Pure.
 bool mirror_setting_is_own(const config_entry *v);
 

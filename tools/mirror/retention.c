@@ -111,9 +111,7 @@ const char *mirror_settings_hold(const struct mirror_config *cfg, const struct c
 // How long compaction keeps a topic's tombstones. INT64_MAX: it is not compacted, or that is not known.
 static int64_t tombstones_ms_of(const config_list *settings, struct arena *a)
 {
-    return strstr(value_in(settings, POLICY, a), "compact")
-               ? amount(value_in(settings, "delete.retention.ms", a))
-               : INT64_MAX;
+    return mirror_is_compacted(settings) ? amount(value_in(settings, "delete.retention.ms", a)) : INT64_MAX;
 }
 
 const char *mirror_topic_advice(const struct mirror_config *cfg, const struct catalog_topic *t, int64_t bytes,

@@ -181,10 +181,9 @@ static enum mirror_problem create(struct mirror *m, const struct catalog_topic *
 
 static void note_compaction(struct topic *t, const struct catalog_topic *c, struct arena *a)
 {
-    const config_entry *policy = mirror_find_setting(&c->source_settings, "cleanup.policy");
     const config_entry *ms = mirror_find_setting(&c->source_settings, "delete.retention.ms");
-    if (policy)
-        t->compacted = strstr(arena_text(a, "%.*s", policy->value.n, policy->value.p), "compact") != NULL;
+    if (mirror_find_setting(&c->source_settings, "cleanup.policy"))
+        t->compacted = mirror_is_compacted(&c->source_settings);
     if (ms)
         t->delete_retention_ms =
             SL_MAX(strtoll(arena_text(a, "%.*s", ms->value.n, ms->value.p), NULL, 10), (long long)0);

@@ -50,12 +50,6 @@ static struct mirror_copied *result_of(struct transfer *x, const char *topic)
     return *at;
 }
 
-static bool is_compacted(const config_list *settings)
-{
-    const config_entry *policy = mirror_find_setting(settings, "cleanup.policy");
-    return policy && memmem(policy->value.p, (size_t)policy->value.n, "compact", strlen("compact"));
-}
-
 // Adds a pair for each partition of the origin's topic. If the destination has fewer partitions, it creates the missing ones.
 static int add_pairs(struct transfer *x, const struct catalog_topic *t,
                      const struct mirror_promotion *promotion)
@@ -66,8 +60,8 @@ static int add_pairs(struct transfer *x, const struct catalog_topic *t,
     int32_t n = counts[x->direction];
     const struct pair common = {.topic = t->name,
                                 .id = promotion->id,
-                                .compacted =
-                                    is_compacted(&t->source_settings) || is_compacted(&t->target_settings),
+                                .compacted = mirror_is_compacted(&t->source_settings) ||
+                                             mirror_is_compacted(&t->target_settings),
                                 .watched_to = -1,
                                 .copied = result_of(x, t->name)};
     if (counts[to] < n) {
