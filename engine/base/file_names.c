@@ -12,6 +12,12 @@ int64_t file_name_offset(const char *name)
     return strspn(name, DIGITS) == FILE_OFFSET_DIGITS ? strtoll(name, NULL, 10) : -1;
 }
 
+int64_t file_segment_base(const char *name)
+{
+    int64_t base = file_name_offset(name);
+    return base >= 0 && !strcmp(name + FILE_OFFSET_DIGITS, ".log") ? base : -1;
+}
+
 bool file_parse_snapshot(const char *name, int64_t *offset, int32_t *epoch)
 {
     *offset = file_name_offset(name);

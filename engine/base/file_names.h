@@ -67,6 +67,8 @@ enum { FILE_OFFSET_DIGITS = 20 };
 // Returns the offset that begins a name such as 00000000000000000042.log, or -1. The rest of the name is at
 // FILE_OFFSET_DIGITS.
 int64_t file_name_offset(const char *name);
+// The same for the name of a segment's .log file; -1 for any other name.
+int64_t file_segment_base(const char *name);
 
 // A metadata snapshot is named by the offset after its last record and by that record's epoch (KIP-630).
 // The parser returns false for any other name.

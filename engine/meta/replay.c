@@ -260,8 +260,7 @@ struct bases {
 
 int64_t replay_segment_base(const struct io_dirent *e)
 {
-    int64_t base = e->is_dir ? -1 : file_name_offset(e->name);
-    return base >= 0 && !strcmp(e->name + FILE_OFFSET_DIGITS, ".log") ? base : -1;
+    return e->is_dir ? -1 : file_segment_base(e->name);
 }
 
 static int add_base(void *arg, const struct io_dirent *e)

@@ -119,30 +119,25 @@ static void on_ended(struct raft *q, struct raft_peer *p, const void *response)
     q->ballots[p - q->peers] = response ? BALLOT_YES : BALLOT_SILENT;
 }
 
-static int64_t end_of(const struct raft *q, int32_t id, struct sl_uuid dir)
-{
-    const struct raft_replica *r = raft_replica_find(q, &(struct raft_key){id, dir});
-    return r ? r->end : -1;
-}
-
 // Names the voters with the longest logs first.
 static void send_end(struct raft *q, struct raft_peer *p)
 {
     const struct voter_set *s = voters_now(q);
     struct kp_end_quorum_epoch_request_replica_info best[RAFT_VOTERS_MAX];
+    struct raft_key order[RAFT_VOTERS_MAX];
     int32_t ids[RAFT_VOTERS_MAX], n = 0;
     for (const struct voter *v = s->v; v < s->v + s->n; v++) {
         if (v->key.id == q->self.key.id)
             continue;
         int32_t at = n++;
-        for (; at && end_of(q, best[at - 1].candidate_id, best[at - 1].candidate_directory_id) <
-                         end_of(q, v->key.id, v->key.dir);
-             at--)
-            best[at] = best[at - 1];
-        best[at] = (struct kp_end_quorum_epoch_request_replica_info){v->key.id, v->key.dir};
+        for (; at && raft_voter_end(q, order[at - 1]) < raft_voter_end(q, v->key); at--)
+            order[at] = order[at - 1];
+        order[at] = v->key;
     }
-    for (int32_t i = 0; i < n; i++)
-        ids[i] = best[i].candidate_id;
+    for (int32_t i = 0; i < n; i++) {
+        ids[i] = order[i].id;
+        best[i] = (struct kp_end_quorum_epoch_request_replica_info){order[i].id, order[i].dir};
+    }
     struct kp_end_quorum_epoch_request_partition_data part = {.leader_id = q->leader_id,
                                                               .leader_epoch = q->epoch,
                                                               .preferred_successors = ids,

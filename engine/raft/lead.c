@@ -64,10 +64,10 @@ uint64_t raft_fetched_at(const struct raft *q, int32_t node)
     return r && q->role == ROLE_LEADER ? r->fetched_at : 0;
 }
 
-static int64_t end_of(const struct raft *q, const struct raft_key *voter)
+int64_t raft_voter_end(const struct raft *q, struct raft_key voter)
 {
-    const struct raft_replica *r = raft_replica_find(q, voter);
-    return raft_key_fits(voter, &q->self.key) ? q->log.end : r ? r->end : -1;
+    const struct raft_replica *r = raft_replica_find(q, &voter);
+    return raft_key_fits(&voter, &q->self.key) ? q->log.end : r ? r->end : -1;
 }
 
 // Advances the high watermark. Records of earlier epochs are committed only together with one of this epoch, because until then another
@@ -78,7 +78,7 @@ static void commit(struct raft *q)
     int64_t ends[RAFT_VOTERS_MAX];
     SL_ASSERT(raft_holds_lock(q) && (q->role == ROLE_LEADER || q->status.failed));
     for (uint32_t i = 0; i < s->n; i++)
-        ends[i] = end_of(q, &s->v[i].key);
+        ends[i] = raft_voter_end(q, s->v[i].key);
     for (uint32_t i = 0; i < s->n; i++) {
         uint32_t holders = 0;
         for (uint32_t k = 0; k < s->n; k++)

@@ -35,7 +35,7 @@ bool rlog_note_file(struct rlog *l, const char *name)
 {
     struct rlog_point id;
     int64_t offset = file_name_offset(name);
-    if (offset >= 0 && !strcmp(name + FILE_OFFSET_DIGITS, ".log")) {
+    if (file_segment_base(name) >= 0) {
         MUST_ROOM(l->segments, l->segments_n, l->segments_cap);
         l->segments[l->segments_n++] = (struct rlog_segment){.base = offset};
     } else if (offset > 0 && file_parse_snapshot(name, &id.end, &id.epoch)) {
@@ -97,19 +97,23 @@ static int list_files(struct opening *o)
     return rc ? rc : remove_listed(o);
 }
 
+int rlog_write_partition_metadata(struct rlog *l, struct sbuf *text)
+{
+    char path[SL_PATH_BYTES];
+    struct sl_uuid id = sl_uuid_make(0, 1);
+    rlog_path(l, "partition.metadata", path);
+    sbuf_reset(text);
+    int rc = partition_metadata_print(text, &id);
+    return rc ? rc : rlog_write_file(l, path, text->data, text->len);
+}
+
 // Writes partition.metadata if it is missing.
 static int name_partition(struct opening *o)
 {
     struct io_stat st;
-    struct sbuf *text = &o->l->scratch;
-    struct sl_uuid id = sl_uuid_make(0, 1);
     rlog_path(o->l, "partition.metadata", o->path);
     int rc = fio_stat(o->path, &st);
-    if (rc != -ENOENT)
-        return rc;
-    sbuf_reset(text);
-    rc = partition_metadata_print(text, &id);
-    return rc ? rc : rlog_write_file(o->l, o->path, text->data, text->len);
+    return rc == -ENOENT ? rlog_write_partition_metadata(o->l, &o->l->scratch) : rc;
 }
 
 // Makes the files end where the tail says.

@@ -95,6 +95,8 @@ int rlog_open(struct rlog *l, char *err, size_t cap);
 bool rlog_note_file(struct rlog *l, const char *name);
 // Whether rlog_reset was interrupted: the tail says that the log begins anew at `snapshot`, but the segment for that is not there yet.
 bool rlog_reset_began(const struct rlog *l, struct rlog_point snapshot);
+// Writes partition.metadata, and overwrites the buffer `text` for that.
+int rlog_write_partition_metadata(struct rlog *l, struct sbuf *text);
 int rlog_close(struct rlog *l);
 void rlog_destroy(struct rlog *l);
 

@@ -402,6 +402,7 @@ void voters_log(const char *what, const struct voter_set *s);
 // ---- state.c
 int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap);
 void raft_state_store(struct raft *q);
+const char *raft_role_name(enum raft_role role);
 // Changes role, epoch and leader, and stores them durably. A higher epoch clears the vote; a candidate votes for itself.
 void raft_become(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id);
 // Takes another node's word on who leads in `epoch` (-1: nobody), and where (`hint` may be NULL). Returns true if that has changed this
@@ -445,6 +446,8 @@ void raft_lead_step(struct raft *q);
 void raft_step_down(struct raft *q, const char *why);
 bool raft_established(const struct raft *q); // this node leads, and a record of its epoch is committed
 struct raft_replica *raft_replica_find(const struct raft *q, const struct raft_key *voter);
+// Returns the end of a voter's log as this leader knows it, or -1.
+int64_t raft_voter_end(const struct raft *q, struct raft_key voter);
 // Notes a fetch of `node`, and returns its entry, which may be new. Returns NULL if that node is not tracked.
 struct raft_replica *raft_replica_heard(struct raft *q, const struct raft_key *node);
 void raft_replica_reached(struct raft *q, struct raft_replica *r, int64_t end);

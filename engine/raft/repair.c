@@ -10,9 +10,7 @@
 // timeout, or if the reader cannot get to the repair because it has waited six fetch timeouts for a commit.
 #include "engine/raft/raft_private.h"
 
-#include "engine/base/path_sizes.h"
 #include "engine/base/time_units.h"
-#include "engine/log/format/textfiles.h"
 
 enum {
     RETRY_MS = 1000,          // between two attempts at a repair
@@ -69,12 +67,7 @@ bool raft_avoids_disk(const struct raft *q)
 // Writes partition.metadata and quorum-state again.
 static int write_small_files(struct raft *q)
 {
-    char path[SL_PATH_BYTES];
-    struct sl_uuid id = sl_uuid_make(0, 1);
-    rlog_path(&q->log, "partition.metadata", path);
-    sbuf_reset(&q->bytes);
-    int rc = partition_metadata_print(&q->bytes, &id);
-    rc = rc ? rc : rlog_write_file(&q->log, path, q->bytes.data, q->bytes.len);
+    int rc = rlog_write_partition_metadata(&q->log, &q->bytes);
     if (rc || SL_CANARY(QUORUM_REWRITE_NO_STATE))
         return rc;
     sbuf_reset(&q->stored);

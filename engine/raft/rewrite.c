@@ -59,7 +59,7 @@ static bool is_replaced(void *log, const struct io_dirent *e)
     struct rlog_point id;
     if (file_parse_snapshot(e->name, &id.end, &id.epoch))
         return id.end < l->tail.base;
-    return file_name_offset(e->name) >= 0 && !strcmp(e->name + FILE_OFFSET_DIGITS, ".log");
+    return file_segment_base(e->name) >= 0;
 }
 
 // Steps 3 and 4.

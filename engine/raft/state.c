@@ -152,19 +152,24 @@ static bool change_is_legal(const struct raft *q, enum raft_role role, int32_t e
     return false;
 }
 
-// Without a leader, rounds of pre-votes repeat several times a second: only the first is logged at INFO.
-static void log_change(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
+const char *raft_role_name(enum raft_role role)
 {
     static const char *const names[] = {
         [ROLE_UNATTACHED] = "unattached", [ROLE_FOLLOWER] = "follower", [ROLE_PROSPECTIVE] = "prospective",
         [ROLE_CANDIDATE] = "candidate",   [ROLE_LEADER] = "leader",     [ROLE_RESIGNED] = "resigned"};
+    return names[role];
+}
+
+// Without a leader, rounds of pre-votes repeat several times a second: only the first is logged at INFO.
+static void log_change(struct raft *q, enum raft_role role, int32_t epoch, int32_t leader_id)
+{
     bool news = epoch != q->epoch || leader_id != q->leader_id;
     if (!news && role == q->role)
         return;
     q->idle_changes = news ? 0 : q->idle_changes + 1;
     sl_log(q->idle_changes <= 2 ? SL_INFO : SL_DEBUG, "quorum",
-           "role changed role=%s->%s epoch=%d->%d leader=%d->%d", names[q->role], names[role], q->epoch,
-           epoch, q->leader_id, leader_id);
+           "role changed role=%s->%s epoch=%d->%d leader=%d->%d", raft_role_name(q->role),
+           raft_role_name(role), q->epoch, epoch, q->leader_id, leader_id);
     if (news && leader_id >= 0)
         sl_log(SL_INFO, "quorum", "node %d leads the metadata log epoch=%d", leader_id, epoch);
 }

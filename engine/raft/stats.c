@@ -40,10 +40,7 @@ void raft_count_commit(struct raft *q)
 
 static const char *state_name(const struct raft *q)
 {
-    static const char *const names[] = {
-        [ROLE_UNATTACHED] = "unattached", [ROLE_FOLLOWER] = "follower", [ROLE_PROSPECTIVE] = "prospective",
-        [ROLE_CANDIDATE] = "candidate",   [ROLE_LEADER] = "leader",     [ROLE_RESIGNED] = "resigned"};
-    return q->role == ROLE_FOLLOWER && !q->status.voter ? "observer" : names[q->role];
+    return q->role == ROLE_FOLLOWER && !q->status.voter ? "observer" : raft_role_name(q->role);
 }
 
 static void take_rates(struct raft *q, struct raft_stats *s)

@@ -111,8 +111,8 @@ static int remove_entry(const char *path, const struct stat *st, int type, struc
 
 static int on_segment(void *arg, const struct io_dirent *e)
 {
-    int64_t *first = arg, base = file_name_offset(e->name);
-    if (base >= 0 && !strcmp(e->name + FILE_OFFSET_DIGITS, ".log"))
+    int64_t *first = arg, base = file_segment_base(e->name);
+    if (base >= 0)
         *first = SL_MIN(*first, base);
     return 0;
 }

@@ -14,6 +14,10 @@ static void test_offsets(void **state)
                                          "-0000000000000000042.log", " 0000000000000000042.log"};
     for (size_t i = 0; i < SL_ARRAY_LEN(others); i++)
         assert_int_equal(file_name_offset(others[i]), -1);
+    assert_int_equal(file_segment_base("00000000000000000042.log"), 42);
+    assert_int_equal(file_segment_base("00000000000000000042.log.part"), -1);
+    assert_int_equal(file_segment_base("00000000000000000042.old.log"), -1);
+    assert_int_equal(file_segment_base("42.log"), -1);
 }
 
 static void test_snapshots(void **state)
