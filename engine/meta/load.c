@@ -76,14 +76,11 @@ int meta_format(struct store *st, const struct config *cfg, struct meta_identity
 
 int32_t meta_parse_partition_dir(const struct io_dirent *e, size_t *topic_len)
 {
-    const char *dash = strrchr(e->name, '-');
-    char *end;
-    if ((!e->is_dir && !e->is_link) || !dash || !isdigit((unsigned char)dash[1]) ||
-        (dash[1] == '0' && dash[2]) || !strcmp(e->name, META_TOPIC_NAME "-0"))
+    int32_t n = e->is_dir || e->is_link ? text_parse_partition(e->name, topic_len) : -1;
+    if (n < 0 || n >= PARTITIONS_MAX || !strcmp(e->name, META_TOPIC_NAME "-0"))
         return -1;
-    long n = strtol(dash + 1, &end, 10);
-    *topic_len = (size_t)(dash - e->name);
-    return *end || n >= PARTITIONS_MAX || !topic_name_ok(e->name, *topic_len) ? -1 : (int32_t)n;
+    const char *number = e->name + *topic_len + 1;
+    return isdigit((unsigned char)number[0]) && (number[0] != '0' || !number[1]) ? n : -1;
 }
 
 static int load_bootstrap_file(struct meta *m, const char *name, char *err, size_t cap)

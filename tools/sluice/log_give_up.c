@@ -125,16 +125,13 @@ static int run(void *arg)
 
 static bool add_partition(struct give_up *g, const char *text)
 {
-    char name[NAME_BYTES], *end = NULL;
-    const char *dash = strrchr(text, '-');
-    if (!dash || !topic_name_ok(text, (size_t)(dash - text)) || dash[1] < '0' || dash[1] > '9')
+    char name[NAME_BYTES];
+    size_t topic_len;
+    int32_t partition = text_parse_partition(text, &topic_len);
+    if (partition < 0 || text[topic_len + 1] < '0' || text[topic_len + 1] > '9')
         return !refuse("%s is not TOPIC-PARTITION, such as orders-0", text);
-    long partition = strtol(dash + 1, &end, 10);
-    if (*end || partition > INT32_MAX)
-        return !refuse("%s is not TOPIC-PARTITION, such as orders-0", text);
-    snprintf(name, sizeof(name), "%.*s", (int)(dash - text), text);
-    doubts_add(&g->wishes,
-               &(struct doubt){.kind = DOUBT_GIVE_UP, .topic = name, .partition = (int32_t)partition});
+    snprintf(name, sizeof(name), "%.*s", (int)topic_len, text);
+    doubts_add(&g->wishes, &(struct doubt){.kind = DOUBT_GIVE_UP, .topic = name, .partition = partition});
     return true;
 }
 
@@ -148,6 +145,7 @@ static bool add_directory(struct give_up *g, const char *text)
     return true;
 }
 
+// This is not getopt_long, because a topic's name may begin with a dash, and because --a must not give up all replicas.
 static bool parse(struct give_up *g, int argc, char **argv)
 {
     bool ok = true;

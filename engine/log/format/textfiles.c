@@ -2,6 +2,7 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/log/format/textfiles_private.h"
@@ -121,6 +122,17 @@ bool topic_name_legal(const char *s, size_t n, char *why, size_t cap)
 bool topic_name_ok(const char *s, size_t n)
 {
     return topic_name_legal(s, n, NULL, 0);
+}
+
+int32_t text_parse_partition(const char *name, size_t *topic_len)
+{
+    const char *dash = strrchr(name, '-');
+    char *end;
+    if (!dash)
+        return -1;
+    long n = strtol(dash + 1, &end, 10);
+    *topic_len = (size_t)(dash - name);
+    return end == dash + 1 || *end || n > INT32_MAX || !topic_name_ok(name, *topic_len) ? -1 : (int32_t)n;
 }
 
 void text_segment_path(char *out, size_t cap, const char *dir, int64_t base, const char *suffix)

@@ -92,6 +92,9 @@ int quorum_state_print(struct sbuf *out, const struct quorum_state *q);
 bool topic_name_ok(const char *s, size_t n);
 /* The same; if not, `why` says so in Kafka's words, cut to `cap` bytes. */
 bool topic_name_legal(const char *s, size_t n, char *why, size_t cap);
+/* Returns N of a name TOPIC-N with a legal topic, and sets the length of TOPIC; -1 for any other name. N is read as by
+ * strtol, so it may have leading zeros. */
+int32_t text_parse_partition(const char *name, size_t *topic_len);
 
 /* The path of a partition's file that is named by an offset: dir/00000000000000000042.suffix, cut to `cap` bytes. */
 void text_segment_path(char *out, size_t cap, const char *dir, int64_t base, const char *suffix);

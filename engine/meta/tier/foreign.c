@@ -116,17 +116,16 @@ struct scan {
 static int on_partition(void *arg, const struct io_dirent *e)
 {
     struct scan *s = arg;
-    const char *dash = strrchr(e->name, '-');
-    char *end;
-    long partition = dash ? strtol(dash + 1, &end, 10) : -1;
-    if (partition < 0 || partition > INT32_MAX || *end || end == dash + 1)
+    size_t topic_len;
+    int32_t partition = text_parse_partition(e->name, &topic_len);
+    if (partition < 0)
         return 0;
-    uint32_t i = find(s->topics, (struct kp_str){.p = e->name, .n = (int32_t)(dash - e->name)});
+    uint32_t i = find(s->topics, (struct kp_str){.p = e->name, .n = (int32_t)topic_len});
     if (i == s->topics->n)
         return 0;
     if (!VEC_ROOM(s->v, s->n, s->cap))
         return -ENOMEM;
-    s->v[s->n] = (struct offset_checkpoint){.partition = (int32_t)partition, .offset = -1};
+    s->v[s->n] = (struct offset_checkpoint){.partition = partition, .offset = -1};
     memcpy(s->v[s->n++].topic, s->topics->v[i].name, sizeof(s->v[0].topic));
     return 0;
 }

@@ -350,16 +350,15 @@ static int plan_part(struct recall *r, const struct dir *d, struct part *p, cons
 // Plans the directory entry `name`, if it is a partition. Only those with a sluice.tier are added to d->parts.
 static int plan_entry(struct recall *r, struct dir *d, const char *name)
 {
-    const char *dash = strrchr(name, '-');
-    char path[SL_PATH_BYTES], *end;
+    char path[SL_PATH_BYTES];
     struct tier_file file;
     struct file f;
-    long partition = dash ? strtol(dash + 1, &end, 10) : -1;
-    if (!dash || end == dash + 1 || *end || partition > INT32_MAX ||
-        !topic_name_ok(name, (size_t)(dash - name)))
+    size_t topic_len;
+    int32_t partition = text_parse_partition(name, &topic_len);
+    if (partition < 0)
         return 0;
-    struct part p = {.name.partition = (int32_t)partition};
-    snprintf(p.name.topic, sizeof(p.name.topic), "%.*s", (int)(dash - name), name);
+    struct part p = {.name.partition = partition};
+    snprintf(p.name.topic, sizeof(p.name.topic), "%.*s", (int)topic_len, name);
     snprintf(p.path, sizeof(p.path), "%.1000s/%.255s", store_dir(d->store), name);
     snprintf(path, sizeof(path), "%s/" TIER_FILE_NAME, p.path);
     int rc = read_file(&f, path);
