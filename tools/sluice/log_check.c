@@ -1,6 +1,7 @@
 /* sluice log check DIR...: opens a stopped broker's log directory as a start would (locks, identity, journals), reads
  * everything, and reports. Nothing is written without --repair but the lock files. */
 #include <errno.h>
+#include <getopt.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -125,22 +126,16 @@ static int check_one(const char *dir, bool repair)
 
 int log_command_check(int argc, char **argv)
 {
-    int status = 0, dirs = 0;
+    static const struct option options[] = {{"repair", no_argument, NULL, 'r'}, {0}};
+    int status = 0, key;
     bool repair = false;
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--repair") == 0)
-            repair = true;
-        else if (argv[i][0] == '-')
-            return log_usage();
-        else
-            dirs++;
-    }
-    if (!dirs)
+    opterr = 0;
+    while ((key = getopt_long(argc, argv, "", options, NULL)) == 'r')
+        repair = true;
+    if (key != -1 || optind == argc)
         return log_usage();
     sl_log_set_level(SL_WARN);
-    for (int i = 1; i < argc; i++) {
-        if (argv[i][0] == '-')
-            continue;
+    for (int i = optind; i < argc; i++) {
         int one = check_one(argv[i], repair);
         status = SL_MAX(status, one);
     }

@@ -1,6 +1,7 @@
 /* sluice log dump FILE...: what the files of a log directory hold, a line an entry. Works on a copy, on a stopped
  * broker's directory, and on a running one's, where the newest batches may still be in the journal alone. */
 #include <errno.h>
+#include <getopt.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -136,24 +137,19 @@ static int dump_path(const char *path, const struct log_dump_options *o)
 
 int log_command_dump(int argc, char **argv)
 {
+    static const struct option options[] = {
+        {"records", no_argument, NULL, 'r'}, {"values", no_argument, NULL, 'v'}, {0}};
     struct log_dump_options o = {0};
-    int failed = 0, files = 0;
-    for (int i = 1; i < argc; i++) {
-        if (strcmp(argv[i], "--records") == 0)
-            o.records = true;
-        else if (strcmp(argv[i], "--values") == 0)
-            o.records = o.values = true;
-        else if (argv[i][0] == '-')
-            return log_usage();
-        else
-            files++;
+    int failed = 0, key;
+    opterr = 0;
+    while ((key = getopt_long(argc, argv, "", options, NULL)) == 'r' || key == 'v') {
+        o.records = true;
+        o.values |= key == 'v';
     }
-    if (!files)
+    if (key != -1 || optind == argc)
         return log_usage();
     mapping_continue_with_zeros();
-    for (int i = 1; i < argc; i++) {
-        if (argv[i][0] != '-')
-            failed |= dump_path(argv[i], &o);
-    }
+    for (int i = optind; i < argc; i++)
+        failed |= dump_path(argv[i], &o);
     return failed || mapping_found_unreadable();
 }
