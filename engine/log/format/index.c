@@ -84,16 +84,6 @@ struct offset_position offset_index_lookup(const struct offset_index *x, int64_t
     return n ? entry_at(x, n - 1) : (struct offset_position){.offset = x->base_offset};
 }
 
-struct offset_position offset_index_last(const struct offset_index *x)
-{
-    return x->count ? entry_at(x, x->count - 1) : (struct offset_position){.offset = x->base_offset};
-}
-
-void offset_index_truncate(struct offset_index *x, int64_t offset)
-{
-    x->count = offset <= x->base_offset ? 0 : count_up_to(x, offset - x->base_offset - 1);
-}
-
 void offset_index_encode(const struct offset_index *x, uint32_t from, uint32_t to, uint8_t *dst)
 {
     SL_ASSERT(from <= to && to <= x->count);

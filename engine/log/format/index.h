@@ -54,12 +54,6 @@ int offset_index_append(struct offset_index *x, int64_t offset, uint32_t positio
 /* The last entry with offset <= target; {base offset, 0} when there is none. */
 struct offset_position offset_index_lookup(const struct offset_index *x, int64_t target);
 
-/* The last entry; {base offset, 0} when empty. */
-struct offset_position offset_index_last(const struct offset_index *x);
-
-/* Removes all entries with offset >= `offset`. */
-void offset_index_truncate(struct offset_index *x, int64_t offset);
-
 /* The segment must roll: no entry fits any more. */
 static inline bool offset_index_is_full(const struct offset_index *x)
 {

@@ -77,20 +77,6 @@ int time_index_append(struct time_index *x, int64_t timestamp, int64_t offset, b
     return 1;
 }
 
-struct timestamp_offset time_index_lookup(const struct time_index *x, int64_t target)
-{
-    uint32_t low = SL_LOWER_BOUND(uint32_t, i, x->count, timestamp_at(x, i) <= target);
-    if (low)
-        return time_index_at(x, low - 1);
-    return (struct timestamp_offset){.timestamp = -1, .offset = x->base_offset};
-}
-
-void time_index_truncate(struct time_index *x, int64_t offset)
-{
-    while (x->count && x->base_offset + relative_at(x, x->count - 1) >= offset)
-        x->count--;
-}
-
 void time_index_encode(const struct time_index *x, uint32_t from, uint32_t to, uint8_t *dst)
 {
     SL_ASSERT(from <= to && to <= x->count);

@@ -43,18 +43,11 @@ void time_index_destroy(struct time_index *x);
  * when full; -EOVERFLOW; -ENOMEM. */
 int time_index_append(struct time_index *x, int64_t timestamp, int64_t offset, bool sealing);
 
-/* The last entry with timestamp <= target; {-1, base offset} when there is none. Records at or after `target`
- * are at or behind that offset. */
-struct timestamp_offset time_index_lookup(const struct time_index *x, int64_t target);
-
 /* Entry i < count. */
 struct timestamp_offset time_index_at(const struct time_index *x, uint32_t i);
 
 /* The last entry; {-1, base offset} when empty. */
 struct timestamp_offset time_index_last(const struct time_index *x);
-
-/* Removes all entries with offset >= `offset`. */
-void time_index_truncate(struct time_index *x, int64_t offset);
 
 /* The segment must roll. One slot is kept for sealing. */
 static inline bool time_index_is_full(const struct time_index *x)

@@ -48,14 +48,10 @@ static void indexes(const uint8_t *p, size_t n)
         SL_ASSERT(memcmp(back, p, n) == 0);
         struct offset_position at = offset_index_lookup(&x, 1500);
         SL_ASSERT(at.offset <= 1500);
-        offset_index_truncate(&x, 1200);
-        SL_ASSERT(offset_index_last(&x).offset < 1200);
     }
     if (time_index_load(&t, p, n) == 0) {
         time_index_encode(&t, 0, t.count, back);
         SL_ASSERT(memcmp(back, p, n) == 0);
-        SL_ASSERT(time_index_lookup(&t, 5000).timestamp <= 5000);
-        time_index_truncate(&t, 1200);
     }
     if (epoch_cache_load(&c, p, n) == 0) {
         epoch_cache_encode(&c, back);

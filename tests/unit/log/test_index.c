@@ -45,7 +45,7 @@ static void test_offset_limits(void **state)
     assert_int_equal(offset_index_append(&x, BASE + (int64_t)INT32_MAX, 51), 0);
     assert_true(offset_index_is_full(&x));
     assert_int_equal(offset_index_append(&x, BASE + (int64_t)INT32_MAX, 52), -ENOSPC);
-    assert_int_equal(offset_index_last(&x).offset, BASE + (int64_t)INT32_MAX);
+    assert_int_equal(offset_index_lookup(&x, INT64_MAX).offset, BASE + (int64_t)INT32_MAX);
     assert_true(offset_index_can_hold(&x, BASE) && !offset_index_can_hold(&x, BASE - 1));
     offset_index_destroy(&x);
 }
@@ -58,32 +58,12 @@ static void test_offset_interval(void **state)
     assert_int_equal(offset_index_on_batch(&x, 100, 0, 0, 100), 0);
     assert_int_equal(offset_index_on_batch(&x, 100, 1, 100, 1), 0);
     assert_int_equal(offset_index_on_batch(&x, 100, 9, 101, 500), 1);
-    assert_int_equal(offset_index_last(&x).offset, 9);
-    assert_int_equal(offset_index_last(&x).position, 101);
+    assert_int_equal(offset_index_lookup(&x, INT64_MAX).offset, 9);
+    assert_int_equal(offset_index_lookup(&x, INT64_MAX).position, 101);
     assert_int_equal(x.bytes_since, 500);
     assert_int_equal(offset_index_on_batch(&x, 100, 10, 601, 500), 1);
     assert_int_equal(offset_index_on_batch(&x, 100, 11, 1101, UINT32_MAX), 0);
     assert_int_equal(x.bytes_since, UINT32_MAX);
-    offset_index_destroy(&x);
-}
-
-static void test_offset_truncate(void **state)
-{
-    struct offset_index x;
-    offset_index_init(&x, BASE, 800);
-    for (uint32_t i = 1; i <= 5; i++)
-        offset_index_append(&x, BASE + 10 * i, i);
-    offset_index_truncate(&x, BASE + 60);
-    assert_int_equal(x.count, 5);
-    offset_index_truncate(&x, BASE + 45);
-    assert_int_equal(x.count, 4);
-    offset_index_truncate(&x, BASE + 40);
-    assert_int_equal(x.count, 3);
-    offset_index_truncate(&x, BASE + 10);
-    assert_int_equal(x.count, 0);
-    offset_index_append(&x, BASE + 10, 1);
-    offset_index_truncate(&x, 0);
-    assert_int_equal(x.count, 0);
     offset_index_destroy(&x);
 }
 
@@ -122,8 +102,8 @@ static void test_time_rules(void **state)
 {
     struct time_index x;
     time_index_init(&x, BASE, 12 * 3);
-    assert_int_equal(time_index_lookup(&x, 5).timestamp, -1);
-    assert_int_equal(time_index_lookup(&x, 5).offset, BASE);
+    assert_int_equal(time_index_last(&x).timestamp, -1);
+    assert_int_equal(time_index_last(&x).offset, BASE);
     assert_int_equal(time_index_append(&x, -1, BASE, false), 0);
     assert_int_equal(time_index_append(&x, 10, BASE + 5, false), 1);
     assert_int_equal(time_index_append(&x, 10, BASE + 6, false), 0);
@@ -136,15 +116,10 @@ static void test_time_rules(void **state)
     assert_int_equal(time_index_append(&x, 12, BASE + 9, true), 1);
     assert_int_equal(time_index_append(&x, 13, BASE + 9, true), -ENOSPC);
     assert_int_equal(time_index_append(&x, 13, BASE - 1, true), -EOVERFLOW);
-    assert_int_equal(time_index_lookup(&x, 9).offset, BASE);
-    assert_int_equal(time_index_lookup(&x, 10).offset, BASE + 5);
-    assert_int_equal(time_index_lookup(&x, 11).timestamp, 11);
-    assert_int_equal(time_index_lookup(&x, INT64_MAX).offset, BASE + 9);
+    assert_int_equal(time_index_at(&x, 0).offset, BASE + 5);
+    assert_int_equal(time_index_at(&x, 1).timestamp, 11);
+    assert_int_equal(time_index_last(&x).offset, BASE + 9);
     assert_int_equal(time_index_last(&x).timestamp, 12);
-    time_index_truncate(&x, BASE + 6);
-    assert_int_equal(x.count, 2);
-    time_index_truncate(&x, BASE + 5);
-    assert_int_equal(x.count, 0);
     time_index_destroy(&x);
 }
 
@@ -208,9 +183,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_offset_lookup),   cmocka_unit_test(test_offset_limits),
-        cmocka_unit_test(test_offset_interval), cmocka_unit_test(test_offset_truncate),
-        cmocka_unit_test(test_offset_files),    cmocka_unit_test(test_time_rules),
-        cmocka_unit_test(test_time_files),      cmocka_unit_test(test_aborted_txns),
+        cmocka_unit_test(test_offset_interval), cmocka_unit_test(test_offset_files),
+        cmocka_unit_test(test_time_rules),      cmocka_unit_test(test_time_files),
+        cmocka_unit_test(test_aborted_txns),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
