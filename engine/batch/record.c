@@ -196,7 +196,6 @@ int batch_builder_append(struct batch_builder *b, int64_t timestamp, struct reco
 static uint16_t attributes_make(const struct batch_options *o)
 {
     unsigned a = o->codec;
-    a |= o->timestamp_type == BATCH_LOG_APPEND_TIME ? BATCH_ATTR_LOG_APPEND_TIME : 0;
     a |= o->transactional ? BATCH_ATTR_TRANSACTIONAL : 0;
     a |= o->control ? BATCH_ATTR_CONTROL : 0;
     return (uint16_t)a;
@@ -204,7 +203,6 @@ static uint16_t attributes_make(const struct batch_options *o)
 
 static void header_write(const struct batch_builder *b, const struct batch_options *o, uint8_t *p, size_t n)
 {
-    int64_t max = o->timestamp_type == BATCH_LOG_APPEND_TIME ? o->log_append_time : b->max_timestamp;
     batch_set_base_offset(p, o->base_offset);
     batch_set_length(p, (int32_t)(n - BATCH_LOG_OVERHEAD));
     batch_set_leader_epoch(p, o->leader_epoch);
@@ -212,7 +210,7 @@ static void header_write(const struct batch_builder *b, const struct batch_optio
     batch_set_attributes(p, attributes_make(o));
     batch_set_last_offset_delta(p, b->count - 1);
     batch_set_base_timestamp(p, b->base_timestamp);
-    batch_set_max_timestamp(p, max);
+    batch_set_max_timestamp(p, b->max_timestamp);
     batch_set_producer_id(p, o->producer_id);
     batch_set_producer_epoch(p, o->producer_epoch);
     batch_set_base_sequence(p, o->base_sequence);

@@ -110,12 +110,10 @@ enum record_control {
 struct batch_options {
     int64_t base_offset;
     int64_t producer_id;
-    int64_t log_append_time; /* ms, used when timestamp_type says so */
     int32_t leader_epoch;
     int32_t base_sequence;
     int16_t producer_epoch;
     uint8_t codec; /* enum batch_codec */
-    uint8_t timestamp_type;
     bool transactional;
     bool control;
 };

@@ -23,7 +23,6 @@ struct bucket_ops {
 // `name` is copied, and `ops` outlives the bucket. NULL on lack of memory.
 struct bucket *bucket_from_ops(const char *name, const struct bucket_ops *ops, void *store);
 
-struct reactor *bucket_port_reactor(const struct bucket_port *p); // may be NULL
 bool bucket_port_cancelled(const struct bucket_port *p);
 
 // Writes the sentence, and returns `rc`.

@@ -80,11 +80,6 @@ void bucket_port_cancel(struct bucket_port *p)
         p->bucket->ops->cancel(p->bucket->store, p);
 }
 
-struct reactor *bucket_port_reactor(const struct bucket_port *p)
-{
-    return p->r;
-}
-
 bool bucket_port_cancelled(const struct bucket_port *p)
 {
     return p->cancelled;

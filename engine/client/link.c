@@ -641,9 +641,3 @@ void link_prepare_again(struct link *l, const char *host, uint16_t port)
     l->bytes_out = out;
     l->bytes_in = in;
 }
-
-void link_reopen(struct link *l, const char *host, uint16_t port)
-{
-    link_prepare_again(l, host, port);
-    link_connect(l);
-}

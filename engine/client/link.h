@@ -85,10 +85,8 @@ void link_connect(struct link *l);
 // login breaks the link with -EACCES, a refused certificate of either side with -EKEYREJECTED.
 void link_secure(struct link *l, struct link_security *security, const char *name);
 
-// Connects anew, after link_closed said true, to where the broker is now. Owner, on_broken, node_id, client id, security and the
-// counts of bytes stay.
-void link_reopen(struct link *l, const char *host, uint16_t port);
-// The same, but link_connect has to follow.
+// Prepares a new connection, after link_closed said true, to where the broker is now; link_connect has to follow. Owner, on_broken,
+// node_id, client id, security and the counts of bytes stay.
 void link_prepare_again(struct link *l, const char *host, uint16_t port);
 
 // Writes the request's length and header into `out` (LINK_HEAD_MAX bytes); the body of `body` bytes follows.

@@ -72,7 +72,6 @@ struct io_stat {
     uint32_t links;      // names that the file has
     int64_t modified_ms; // wall clock when it was last written to or cut
     bool is_dir;
-    bool is_reg;
 };
 
 // One directory entry of io_listdir.

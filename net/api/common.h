@@ -5,13 +5,8 @@
 #include "net/auth/auth.h"
 #include "net/net_private.h"
 
-// AclOperation bits of a topic and of the cluster: what upstream reports without an authorizer, when it is asked to.
-// READ 3, WRITE 4, CREATE 5, DELETE 6, ALTER 7, DESCRIBE 8, CLUSTER_ACTION 9, DESCRIBE_CONFIGS 10, ALTER_CONFIGS 11,
-// IDEMPOTENT_WRITE 12.
 enum {
-    API_TOPIC_OPS = 1 << 3 | 1 << 4 | 1 << 5 | 1 << 6 | 1 << 7 | 1 << 8 | 1 << 10 | 1 << 11,
-    API_CLUSTER_OPS = 1 << 5 | 1 << 7 | 1 << 8 | 1 << 9 | 1 << 10 | 1 << 11 | 1 << 12,
-    API_NO_OPS = INT32_MIN,
+    API_NO_OPS = INT32_MIN,  // authorized operations that were not asked for
     API_PAIRS_MAX = 1 << 20, // answers that a request of lists of lists may reserve
 };
 

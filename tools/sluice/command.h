@@ -6,8 +6,6 @@
 
 /* A subcommand: argv[0] is "sluice NAME", the rest are its own arguments, up to a NULL. Returns the exit status:
  * 0, 1 when it failed, 2 when it was called wrongly. */
-typedef int (*command_fn)(int argc, char **argv);
-
 int command_bench(int argc, char **argv);            /* bench.c */
 int command_crash_check(int argc, char **argv);      /* crash_check.c */
 int command_dev(int argc, char **argv);              /* dev.c */

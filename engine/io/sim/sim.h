@@ -133,7 +133,7 @@ struct sim_stats {
     uint64_t faults;           // injected, power cuts' sector choices not counted
     uint64_t shortages;        // of these, by sim_host_shortage
     uint64_t kills, power_cuts, late_writes, garbage_sectors, lost_sectors;
-    uint64_t connects, resets, sends;
+    uint64_t connects;
 };
 const struct sim_stats *sim_world_stats(const struct sim_world *w);
 

@@ -785,11 +785,8 @@ static int stat_now(struct sim_op *o)
     if (!i)
         return err;
     if (o->io)
-        *o->st = (struct io_stat){.size = i->size,
-                                  .links = 1,
-                                  .modified_ms = i->modified_ms,
-                                  .is_dir = i->is_dir,
-                                  .is_reg = !i->is_dir};
+        *o->st =
+            (struct io_stat){.size = i->size, .links = 1, .modified_ms = i->modified_ms, .is_dir = i->is_dir};
     return 0;
 }
 

@@ -364,7 +364,6 @@ void sim_link_reset(struct sim_world *w, uint32_t a, uint32_t b)
         send_arrival(s, 0, false, true);
         send_arrival(s->peer, 0, false, true);
         s->broken = s->peer->broken = true;
-        w->stats.resets++;
     }
 }
 
@@ -733,7 +732,6 @@ static void serve_senders(struct sim_sock *s)
             send_arrival(to, 0, false, true);
             send_arrival(s, 0, false, true);
             s->reset = true;
-            w->stats.resets++;
             continue;
         }
         uint32_t space = w->cfg.sock_buffer - to->len - to->coming;
@@ -787,7 +785,6 @@ void sim_sock_send(struct io *io, struct io_op *op, io_sock f, const struct iove
     for (uint32_t k = 0; k < n; k++)
         o->len += iov[k].iov_len;
     o->hash = send_hash(o);
-    o->w->stats.sends++;
     int err = o->sock->listener ? -ENOTCONN : sim_short_of_memory(o->io->p);
     if (err) {
         finish(o, err, 0);
@@ -860,7 +857,6 @@ static void close_now(struct sim_sock *s)
     if (s->peer && !s->peer->closed) {
         if (s->len || s->coming) { // unread bytes: a reset, as TCP does
             send_arrival(s->peer, 0, false, true);
-            s->w->stats.resets++;
         } else {
             send_fin(s);
         }

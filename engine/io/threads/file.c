@@ -106,8 +106,7 @@ static int32_t stat_now(const struct th_op *o)
                             .device = st.st_dev,
                             .links = (uint32_t)st.st_nlink,
                             .modified_ms = st.st_mtim.tv_sec * 1000 + st.st_mtim.tv_nsec / 1000000,
-                            .is_dir = S_ISDIR(st.st_mode),
-                            .is_reg = S_ISREG(st.st_mode)};
+                            .is_dir = S_ISDIR(st.st_mode)};
     return 0;
 }
 

@@ -284,8 +284,7 @@ int32_t up_stat_done(struct up_op *o, int32_t res)
                                    .links = s->stx.stx_nlink,
                                    .modified_ms =
                                        s->stx.stx_mtime.tv_sec * 1000 + s->stx.stx_mtime.tv_nsec / 1000000,
-                                   .is_dir = S_ISDIR(s->stx.stx_mode),
-                                   .is_reg = S_ISREG(s->stx.stx_mode)};
+                                   .is_dir = S_ISDIR(s->stx.stx_mode)};
     free(s);
     if (had_no_worker(o, res))
         return -ENOMEM;

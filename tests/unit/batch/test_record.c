@@ -211,14 +211,12 @@ static void test_builder_limits(void **state)
     o.codec = 7;
     assert_int_equal(batch_builder_finish(&b, &o, NULL, &p, &n), -EINVAL);
     o.codec = 0;
-    o.timestamp_type = BATCH_LOG_APPEND_TIME;
-    o.log_append_time = 99;
     assert_int_equal(batch_builder_finish(&b, &o, NULL, &p, &n), 0);
     assert_int_equal(n, before);
     assert_int_equal(batch_record_count(p), 1);
-    assert_int_equal(batch_max_timestamp(p), 99);
+    assert_int_equal(batch_max_timestamp(p), 1);
     assert_int_equal(batch_base_timestamp(p), 1);
-    assert_int_equal(batch_attributes(p), BATCH_ATTR_LOG_APPEND_TIME);
+    assert_int_equal(batch_attributes(p), 0);
     assert_true(batch_crc_ok(p));
     batch_builder_destroy(&b);
 }

@@ -178,7 +178,7 @@ static void test_another_thread_cancels_a_blocking_call(void **state)
 static int direct_get(void *store, struct bucket_port *p, const char *key, uint64_t pos, void *dst, size_t n,
                       struct bucket_why *reason)
 {
-    assert_ptr_equal(bucket_port_reactor(p), fiber_reactor(fiber_current()));
+    assert_non_null(fiber_current());
     fiber_yield();
     fill(dst, pos, n);
     return *key == 'x' ? 0 : bucket_fail(reason, -ENOENT, "no %s", key);

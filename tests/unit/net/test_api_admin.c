@@ -10,6 +10,14 @@
 
 #include "tests/rig/net_api.h"
 
+// AclOperation bits of a topic and of the cluster: what upstream reports without an authorizer, when it is asked to.
+// READ 3, WRITE 4, CREATE 5, DELETE 6, ALTER 7, DESCRIBE 8, CLUSTER_ACTION 9, DESCRIBE_CONFIGS 10, ALTER_CONFIGS 11,
+// IDEMPOTENT_WRITE 12.
+enum {
+    API_TOPIC_OPS = 1 << 3 | 1 << 4 | 1 << 5 | 1 << 6 | 1 << 7 | 1 << 8 | 1 << 10 | 1 << 11,
+    API_CLUSTER_OPS = 1 << 5 | 1 << 7 | 1 << 8 | 1 << 9 | 1 << 10 | 1 << 11 | 1 << 12,
+};
+
 static void assert_str(struct kp_str s, const char *want)
 {
     assert_true(kp_str_eq(s, kp_str_of(want)));

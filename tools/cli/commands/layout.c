@@ -112,7 +112,6 @@ static bool read_registrations(struct layout *l)
         return !cli_refused(l->c, "cluster", l->c->brokers, resp.error_code, resp.error_message);
     for (int32_t i = 0; i < resp.brokers_n; i++) {
         struct layout_broker *b = add_broker(l, resp.brokers[i].broker_id);
-        b->registered = true;
         b->fenced = resp.brokers[i].is_fenced;
         b->rack = resp.brokers[i].rack;
     }
@@ -190,7 +189,6 @@ static bool read_partitions(struct layout *l, bool *filtered)
     client_nodes_take(l->c->client, &m);
     for (int32_t i = 0; i < m.brokers_n; i++) {
         struct layout_broker *b = add_broker(l, m.brokers[i].node_id);
-        b->registered = true;
         b->up = !b->fenced;
         b->rack = m.brokers[i].rack;
     }

@@ -9,11 +9,10 @@
 struct layout_broker {
     int32_t id;
     struct kp_str rack;
-    bool registered; // if not, only partitions name it
-    bool fenced;     // says DescribeCluster
-    bool up;         // it is not fenced, and responds
-    bool cordoned;   // none of its log directories takes new partitions
-    int64_t space;   // bytes that it can take, after a reserve
+    bool fenced;   // says DescribeCluster
+    bool up;       // it is not fenced, and responds
+    bool cordoned; // none of its log directories takes new partitions
+    int64_t space; // bytes that it can take, after a reserve
 };
 
 struct layout_part {
