@@ -140,7 +140,7 @@ int config_check_setting(struct config *c, const struct cfg_setting *s, int key,
     return rc;
 }
 
-/* Kafka 4 starts with any value of an optional key, and Sluice 0.2.0 did with these keys of Kafka 4.4. */
+/* Kafka 4 starts with any value of an optional key, and Kafka up to 4.3 does with these keys, which it does not know. */
 static bool tolerates_invalid(const struct cfg_spec *spec)
 {
     static const char *const parts[] = {

@@ -4,8 +4,8 @@
 //   request                                    measure             supported by
 //   ListOffsets, replica id -2, latest         BY_LAST_EPOCH       Sluice; Kafka reports its current epoch, not its last record's
 //   the same for the largest timestamp         BY_TIMESTAMP_EPOCH  Sluice and Kafka
-//   DescribeLogDirs                            BY_SIZE             all, also a Sluice that refuses ListOffsets without a leader
-//   Fetch beyond any end, with an epoch        epochs, watermark   Sluice from 0.4.0 and Kafka; also finds Kafka's last epoch
+//   DescribeLogDirs                            BY_SIZE             Sluice and Kafka
+//   Fetch beyond any end, with an epoch        epochs, watermark   Sluice and Kafka; also finds Kafka's last epoch
 //
 // All brokers are queried at once, for SURVEY_MS at most. A survey never fails: what a broker has not reported by then stays unknown.
 // Everything runs on the controller's reactor, and panics on lack of memory.
