@@ -158,6 +158,8 @@ static bool parse(struct give_up *g, int argc, char **argv)
             doubts_add(&g->wishes, &(struct doubt){.kind = DOUBT_GIVE_UP});
         else if (!strcmp(argv[i], "--directory") && i + 1 < argc)
             ok = add_directory(g, argv[++i]);
+        else if (!strncmp(argv[i], "--directory=", strlen("--directory=")))
+            ok = add_directory(g, strchr(argv[i], '=') + 1);
         else if (!strncmp(argv[i], "--", 2))
             ok = !log_usage();
         else if (!g->dir)

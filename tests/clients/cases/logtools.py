@@ -149,6 +149,9 @@ def still_good(ctx, broker):
 
 def give_up_journal(ctx, broker):
     refused(broker, f"run `sluice log give-up {broker.data} --journal`")
+    for words in (["--directory", "x"], ["--directory=x"]):
+        text = sluice(ctx, "give-up", broker.data, *words)[1]
+        check("--directory x: must be a directory.id" in text, text)
     same(0, sluice(ctx, "give-up", broker.data, "--journal")[0], "exit status of give-up")
     broker.start()
 
