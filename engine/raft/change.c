@@ -6,6 +6,8 @@
 //
 // An addition or removal that is not possible yet stays pending, and its handler runs again in each step of the quorum's fiber. It ends
 // with REQUEST_TIMED_OUT, or with NOT_LEADER_OR_FOLLOWER if the leadership is lost. The change may still be committed after either.
+//
+// The *arbiter*, if there is one, is ZooKeeper. It decides who leads in place of a majority, and a commit needs every voter (arbiter.h).
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"

@@ -7,8 +7,8 @@
 //
 // A node votes once in an epoch, only for a log that is at least as new as its own, and stores the vote before it responds. It refuses
 // while it has lost metadata (rejoin.c). A round that is lost or times out returns the node to its old leader, or to searching for one,
-// and it stands again after a random backoff. With ZooKeeper as the arbiter a round needs all voters, and arbiter.c may take over after
-// a pre-vote that fails.
+// and it stands again after a random backoff. If ZooKeeper is the *arbiter*, which decides who leads in place of a majority, a round needs
+// all voters, and arbiter.c may take over after a pre-vote that fails.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"

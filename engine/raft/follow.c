@@ -9,7 +9,10 @@
 //
 // After an error or an invalid response it backs off and tries again. If the leader stays silent until the deadline, election.c takes
 // over; a closed port or NOT_LEADER_OR_FOLLOWER brings the deadline forward. The quorum fails for good if a write fails, if the leader
-// lacks committed records, if a record cannot be applied by this release, or if a new node reaches another cluster.
+// lacks committed records, if a record cannot be applied by this release, or if a node without a log reaches another cluster.
+// A node that has a log only warns of another cluster, and tries again; on_refusal has two more exceptions.
+//
+// The *arbiter*, if there is one, is ZooKeeper. It decides who leads in place of a majority, and a commit needs every voter (arbiter.h).
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"
@@ -53,7 +56,8 @@ static void on_refusal(struct raft *q, struct raft_peer *p, int16_t error)
 {
     q->next_seed++;
     raft_peer_rest(p);
-    // One misconfigured controller must not stop nodes that have found their cluster before.
+    // Another cluster is fatal only for a node without a log: one misconfigured controller must not stop nodes that have found their
+    // cluster before. A voter that waits to form a new cluster also only warns, as does any node with an arbiter.
     if (error == KERR_INCONSISTENT_CLUSTER_ID && !q->log.end && !raft_unformed(q) && !q->o.arbiter)
         raft_fail(q, -EXDEV,
                   "the controller at %s:%u belongs to another cluster than this node, whose cluster.id is %s",

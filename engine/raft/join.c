@@ -11,6 +11,8 @@
 // already sends UpdateRaftVoter if its endpoints have changed.
 //
 // A request that fails is repeated after a quarter of the election timeout, until the voter set in the log shows the change.
+//
+// The *arbiter*, if there is one, is ZooKeeper. It decides who leads in place of a majority (arbiter.h).
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"

@@ -1,8 +1,8 @@
 // The leader of the metadata quorum: it appends, tracks each replica's progress, advances the high watermark, and decides when to resign.
 //
 // A new leader first appends a LeaderChange record. Each batch is on the leader's disk before followers can fetch it. Their fetch
-// offsets (serve.c) say what they hold, and the high watermark rises to the highest offset that a majority has; with ZooKeeper as the
-// arbiter, that all voters have. Fibers in raft_wait are then woken.
+// offsets (serve.c) say what they hold, and the high watermark rises to the highest offset that a majority has. If ZooKeeper is the
+// *arbiter*, which decides who leads in place of a majority (arbiter.h), all voters must have it. Fibers in raft_wait are then woken.
 //
 // The leader resigns if it is asked to, stops, or is no longer a voter. Without ZooKeeper it also does if its disk is far slower than the
 // others', or it has not heard from a majority for 1.5 fetch timeouts. Waiting fibers then get -EPERM. A failed write fails the quorum.

@@ -7,6 +7,8 @@
 //
 // An unrecoverable error, such as a failed write, ends in raft_fail. The node then has no role, responds to no request, and reports the
 // error in raft_status, so that its owner stops the process.
+//
+// The *arbiter*, if there is one, is ZooKeeper. It decides who leads in place of a majority, and a commit needs every voter (arbiter.h).
 #include "engine/raft/survey_private.h"
 
 #include <stdarg.h>

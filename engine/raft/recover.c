@@ -4,6 +4,8 @@
 // Other nodes may hold records that the survivor lacks, and may come back. So the batch's epoch leaps far ahead of any that they can
 // reach. The leap shows them what has happened, even after the batch itself has gone into a snapshot. A node whose log ends before the
 // leap does not stand for election, and follows only if its log is a prefix of the leader's. Otherwise it stops (follow.c).
+//
+// None of this is for a quorum with an *arbiter*: ZooKeeper, which then decides who leads in place of a majority (arbiter.h).
 #include "engine/raft/recover.h"
 
 #include "engine/raft/raft_private.h"

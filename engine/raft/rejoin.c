@@ -15,6 +15,8 @@
 // Two files of one line lie beside the log's directory, so that they outlast its removal. A failure to write them fails the quorum.
 //   sluice.quorum  "sole voter" or "with others". It exists from before the node's first vote or acknowledgement.
 //   sluice.rejoin  what is lost: "votes", "records", or anything else for both. It is removed when the node has rejoined.
+//
+// The *arbiter*, if there is one, is ZooKeeper. It decides who leads in place of a majority, and a commit needs every voter (arbiter.h).
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/path_sizes.h"

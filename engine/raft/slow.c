@@ -3,7 +3,8 @@
 //
 // This node times its own appends, which count as slow from 20 ms on. As leader it also times each follower's *rounds*, from a response
 // with records to the fetch that reports them durable. If a majority without the leader is ten times faster, the callback
-// raft_options.slow decides whether the leader resigns. With ZooKeeper as the arbiter it never does, since every commit needs every voter.
+// raft_options.slow decides whether the leader resigns. It never does if ZooKeeper is the *arbiter*, which decides who leads in place of
+// a majority (arbiter.h), since every commit then needs every voter.
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/time_units.h"

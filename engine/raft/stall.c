@@ -87,8 +87,8 @@ static void on_probed(struct raft *q, struct raft_peer *p, const void *response)
 }
 
 // Sends a FetchSnapshot for a snapshot that does not exist, which unlike a Fetch claims no offset. The response names the leader, and
-// the leader counts a sender with a replica id as alive. With ZooKeeper as the arbiter no id is sent: every commit waits for a slow
-// voter, so it is better dropped.
+// the leader counts a sender with a replica id as alive. No id is sent if ZooKeeper is the *arbiter*, which decides who leads in place of
+// a majority (arbiter.h): every commit then waits for a slow voter, so it is better dropped.
 static void probe(struct raft *q)
 {
     bool stalled = q->status.stalled;

@@ -1,13 +1,15 @@
 // This node's role, epoch, leader and vote in the metadata quorum. Transitions go through raft_become, which stores the last three in the
 // file quorum-state (engine/log/format/textfiles.h) before any message can depend on them, and sets the new role's deadline.
-// change_is_legal has those that are allowed. A failed write fails the quorum. A corrupt file has been set aside before it is loaded
-// (salvage.c).
+// change_is_legal has those that are allowed. A failed write fails the quorum. A corrupt quorum-state does not stop the start:
+// raft_salvage runs before raft_state_load, renames the file, and notes that votes are lost (rejoin.c). It is then missing here.
 //
 // The file's version also says whether this directory may vote in a *static* quorum, that is, by the configuration alone. With version
 // 0 it may: Kafka's tool has formatted it, or it has caught up with a quorum of kraft.version 0. With version 1 only a voter set in the
 // log makes it a voter. Only the log ends version 0 (upgrade.c). A setting does not, because the operator may take it back.
 //
 // The file's last JSON member, "crc32c", has the checksum of the text before it as eight hex digits. Kafka ignores it, and writes none.
+//
+// The *arbiter*, if there is one, is ZooKeeper. It decides who leads in place of a majority, and a commit needs every voter (arbiter.h).
 #include "engine/raft/survey_private.h"
 
 #include "engine/base/crc32c.h"
@@ -76,7 +78,7 @@ int raft_state_load(struct raft *q, bool sole_voter, char *err, size_t cap)
     struct quorum_state s = {0};
     rlog_path(&q->log, "quorum-state", path);
     int rc = read_state(q, path, sole_voter, &s);
-    if (rc) {
+    if (rc) { // -EBADMSG only for damage since raft_salvage read the file
         snprintf(err, cap, "%s: %s", path, rc == -EBADMSG ? "it is damaged" : strerror(-rc));
         return rc;
     }

@@ -7,6 +7,8 @@
 //
 // An invalid list of controllers in the configuration fails the start. A malformed record gives -EUCLEAN, and one with too many voters
 // or a later kraft.version gives -EPROTONOSUPPORT.
+//
+// The *arbiter*, if there is one, is ZooKeeper. It decides who leads in place of a majority, and a commit needs every voter (arbiter.h).
 #include "engine/raft/raft_private.h"
 
 #include "engine/base/must.h"

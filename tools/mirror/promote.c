@@ -291,8 +291,9 @@ static const char *choose_min_insync(struct cutover *c, const struct compared_to
     return n > ours ? arena_text(&c->arena, "%d", n) : NULL;
 }
 
-// Removes sluice.mirror and raises min.insync.replicas. One request makes both changes, so that no producer's record is acknowledged with
-// fewer copies in between. If the target refuses that request, the topic is opened without the second change.
+// Sets sluice.mirror to "promote:NAME", which makes the target remove that setting (engine/meta/mirror_topic.c), and raises
+// min.insync.replicas. One request makes both changes, so that no producer's record is acknowledged with fewer copies in between. If the
+// target refuses that request, the topic is opened without the second change.
 static int open_topic(struct cutover *c, const struct compared_topic *t)
 {
     const struct client_setting v[] = {

@@ -1,6 +1,6 @@
 // Moves the log start offset of a tiered log, and recovers it when it is lost (T5). The log start, the first offset that clients see, is
 // stored in the partition's file sluice.tier. The *local start*, the first offset on this disk, may be higher. It is moved by a *fence*,
-// an entry in the journal.
+// an entry in the journal. In the code, l->log_start is the local start, and log_start_offset(l) is the log start.
 //
 // tier_advance first makes the new log start durable in sluice.tier, if the log has remote records. If the new start is above the local
 // start, it then adds the fence, and removes the segments below. After a crash between the two, or a failure, tier_settle completes the
@@ -9,6 +9,8 @@
 // If sluice.tier is lost, the start is *inferred* (tier_state.unknown), and the log expires nothing. leader-epoch-checkpoint may be lost
 // or outdated too. tier_recover restores both after a full listing. It chooses an *anchor*, an object of this log's history, and takes
 // the epochs and the log start from its footer. *Marks*, the empty objects that announce an expiry, may raise that start.
+// An object *fits* if the log has the object's last epoch at the object's last offset, and so shares its history. The log *doubts* its
+// epochs if the store has an offset below the local start only in objects that do not fit.
 //
 // Recovery fails, and is tried again with the next full listing, if the store is empty and so may be the wrong one, or if objects of two
 // histories could be the anchor. The operator must resolve the second case.
@@ -161,15 +163,19 @@ bool tier_has_epochs(const struct log *l)
     return start >= l->log_start || first_with_epoch(l) <= start;
 }
 
-// Returns the anchor: an object whose footer has the epochs before the first known one, or NULL. The best is an object that fits, which
-// means that it ends in an epoch that the log has there. Next is one that ends at the local start, in the highest epoch that is possible.
+// Returns the anchor: an object whose footer has the epochs before the first known one, or NULL. The best is the first object that fits
+// and ends above `known`. Next is one that ends at the local start, in the highest epoch that is possible. Objects are sorted by their end,
+// and chain_behind(&c, x) is the index of the first that ends above x.
 static const struct tier_object *find_anchor(const struct tier *t)
 {
     const struct log *l = t->log;
     const struct tier_object *best = NULL;
     struct chain c = tier_chain(t);
+    // The log's epochs are believed from `known` on. Doubted ones count only from the local start, where batches back them.
     int64_t known = tier_doubts_epochs(t) ? SL_MAX(first_with_epoch(l), l->log_start) : first_with_epoch(l);
-    // Only local batches prove an epoch, and without an anchor the local start becomes the log start.
+    // Epochs never fall, so the one at `proven` is the highest that an earlier object of this history can have. With an inferred start,
+    // outdated epochs may not be doubted yet, so only a local batch proves that limit. One that is too low could rule out every anchor:
+    // the local start would become the log start, and the remote records would expire.
     int64_t proven =
         l->tier->unknown && !SL_CANARY(TIER_START_BY_EPOCHS) ? SL_MAX(known, l->log_start) : known;
     int32_t highest = l->epochs.count ? chain_epoch_at(&l->epochs, proven) : INT32_MAX;
@@ -258,6 +264,7 @@ static int64_t remote_start(const struct tier *t, const struct tier_footer *f)
 }
 
 // The caller holds life_lock. Takes the epochs from the anchor's footer, and ends an inferred start. `f` is NULL without an anchor.
+// The footer's epochs replace doubted ones if it is safe to take them for this history's. Otherwise they only supply missing older ones.
 static int adopt(struct tier *t, const struct tier_footer *f)
 {
     struct log *l = t->log;
@@ -299,6 +306,7 @@ static int probe_store(struct tier *t)
                        rc ? why.text : "the store is empty. Is it mounted, and sluice.tier.url as it was?");
 }
 
+// One pass of the recovery: checks the epochs against the local batches, chooses the anchor, reads its footer, and adopts it.
 static int recover_once(struct tier *t)
 {
     struct log *l = t->log;

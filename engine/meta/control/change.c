@@ -305,12 +305,21 @@ bool change_may_return(const struct change *c)
            broker_heard_lately(c->d, first) && asked_leader_version(c) >= META_HAND_OVER_DECLINES;
 }
 
-// Completes a reassignment. If that or a preferred election would replace a leader that can hand over, this sets c->hand_over instead,
-// and the leader stays. A pending hand-over carries over to the new state, but rule_repeat_hand_overs (c->repeats) withdraws a return
-// at its first run, and an election at its second.
+// Steps 2 and 3. Completes a reassignment. If that or a preferred election would replace a leader that can hand over, this sets
+// c->hand_over instead, and the leader stays until a change has c->drained: it has handed over, or is overruled.
+//
+// Every change derives c->hand_over anew, so a pending one (c->was->hand_over) lasts only if it is renewed here. It ages with the runs of
+// rule_repeat_hand_overs (c->repeats, every 30 s), so that a lagging follower does not delay producers for ever:
+//
+//   pending        in such a run          in another change
+//   ELECTION       becomes OLD_ELECTION   stays
+//   OLD_ELECTION   is withdrawn           stays, or becomes ELECTION if the election is requested again
+//   RETURN         is withdrawn           stays while change_may_return, unless an election is requested
+//   MOVE           stays                  stays, as long as completing the reassignment would remove the leader
 static void plan(struct change *c)
 {
     bool can_hand_over = change_can_hand_over(c), is_old = c->was->hand_over == META_HAND_OVER_OLD_ELECTION;
+    // The value for c->hand_over if a preferred election has to wait. Up to here c->preferred is the caller's own request.
     int8_t election =
         !c->preferred && (is_old || c->repeats) ? META_HAND_OVER_OLD_ELECTION : META_HAND_OVER_ELECTION;
     c->preferred |=
@@ -328,7 +337,7 @@ static void plan(struct change *c)
     if (!ids_have(c->isr, c->was->leader))
         *c = before; // the reassignment removes the leader, so it stays in progress
     c->hand_over = (int8_t)(c->preferred ? election : META_HAND_OVER_MOVE);
-    c->preferred = false;
+    c->preferred = false; // so that change_settle keeps the leader
 }
 
 void change_settle(struct change *c)
