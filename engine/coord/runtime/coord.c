@@ -291,7 +291,7 @@ static void place(struct coord *c)
 {
     struct crt_part *p, *tmp;
     struct coord_topic offsets;
-    coord_limits_configure(&c->limits, coord_config(c->topics, c->r, c->cfg));
+    coord_limits_configure(&c->limits, coord_config(c->topics, c->r, c->cfg), c->pl->reactors);
     for (size_t i = 0; i < SL_ARRAY_LEN(KINDS); i++)
         place_kind(c, &KINDS[i]);
     if (c->topics->by_name(c->r, COORD_GROUP_TOPIC, strlen(COORD_GROUP_TOPIC), &offsets))
@@ -362,7 +362,7 @@ struct coord *coord_create(struct reactor *r, const struct config *cfg, const st
     saving_init(&c->saving, &c->rt, &totals->saves, pl->shards);
     txns_env_init(&c->txns, &c->rt, pl, topics, cfg);
     c->limits = (struct coord_limits){.totals = totals, .groups = &c->groups, .txns = &c->txns, .rt = &c->rt};
-    coord_limits_configure(&c->limits, cfg);
+    coord_limits_configure(&c->limits, cfg, pl->reactors);
     list_init(&c->paused);
     c->rt.patience_ns = (uint64_t)cfg_int(cfg, CFG_OFFSETS_COMMIT_TIMEOUT_MS) * 1000000;
     c->rt.reply = reply;

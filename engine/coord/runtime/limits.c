@@ -5,20 +5,29 @@
 #include "engine/base/metrics.h"
 #include "engine/base/state_budget.h"
 
+#include <string.h>
+
 // A large write of a group shows in its gauge for one to two periods.
 static const uint64_t PERIOD_NS = UINT64_C(3600) * 1000 * 1000 * 1000;
 // While nothing changes here, the state budget is read only so often.
 static const uint64_t LOWER_NS = UINT64_C(100) * 1000 * 1000;
 
-void coord_limits_configure(struct coord_limits *l, const struct config *cfg)
+void coord_limits_configure(struct coord_limits *l, const struct config *cfg, uint32_t reactors)
 {
     uint64_t planned = memory_plan_of(cfg).coordinators;
     uint64_t groups = (uint64_t)cfg_int(cfg, CFG_SLUICE_GROUPS_MAX_BYTES);
     uint64_t ids = (uint64_t)cfg_int(cfg, CFG_SLUICE_TRANSACTIONAL_IDS_MAX_BYTES);
-    l->txns->memory_max = ids ? ids : planned / 3;
-    l->groups_max = groups ? groups : planned;
-    l->groups_least = groups ? groups : planned - planned / 3;
+    // Setting sluice.pool.bytes was the way to raise both limits up to 0.1, and such a file keeps its effect.
+    bool pool_set = cfg_value_from(cfg, CFG_SLUICE_POOL_BYTES) != CFG_FROM_DEFAULT;
+    if (!strcmp(cfg_str(cfg, CFG_SLUICE_PLACEMENT), "split"))
+        reactors -= reactors / 2;
+    uint64_t least = pool_set ? (uint64_t)cfg_int(cfg, CFG_SLUICE_POOL_BYTES) / 4 * reactors : 0;
+    l->txns->memory_max = ids ? ids : SL_MAX(planned / 3, least);
+    l->groups_max = groups ? groups : SL_MAX(planned, least);
+    l->groups_least = groups ? groups : SL_MAX(planned - planned / 3, least);
     l->state = memory_plan_state(cfg);
+    l->groups_asked = groups ? groups : least;
+    l->ids_asked = ids ? ids : least;
     l->groups_fixed = groups;
     l->ids_fixed = ids;
     l->lower_at = 0;
@@ -35,7 +44,7 @@ static void limit_groups(struct coord_limits *l, uint64_t used, uint64_t part)
         env->set.memory_max = with_reserve;
         return;
     }
-    env->memory_lowered = state_budget_limit(l->state, STATE_GROUPS, part, 1);
+    env->memory_lowered = SL_MAX(state_budget_limit(l->state, STATE_GROUPS, part, 1), l->groups_asked);
     uint64_t kept = SL_MIN(env->set.memory_max, used + used / 4);
     env->set.memory_max = SL_MAX(SL_MAX(with_reserve, kept), env->memory_lowered);
 }
@@ -49,8 +58,9 @@ static void lower(struct coord_limits *l)
     state_budget_set(l->state, STATE_GROUPS, groups);
     state_budget_set(l->state, STATE_TRANSACTIONAL_IDS, ids);
     limit_groups(l, groups, l->groups_max - SL_MIN(ids, l->groups_max - l->groups_least));
-    l->txns->memory_lowered =
-        state_budget_limit(l->ids_fixed ? NULL : l->state, STATE_TRANSACTIONAL_IDS, l->txns->memory_max, 1);
+    l->txns->memory_lowered = SL_MAX(
+        state_budget_limit(l->ids_fixed ? NULL : l->state, STATE_TRANSACTIONAL_IDS, l->txns->memory_max, 1),
+        l->ids_asked);
     l->lower_at = reactor_now(l->rt->r) + LOWER_NS;
 }
 

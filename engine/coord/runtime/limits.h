@@ -25,13 +25,14 @@ struct coord_limits {
     size_t largest_before;   // coord_writes.largest of the last period
     uint64_t period_ends;    // ns
     struct state_budget *state;
-    bool groups_fixed, ids_fixed; // by their own keys
-    uint32_t groups_led, ids_led; // partitions, as `state` knows them
-    uint64_t lower_at;            // ns
+    uint64_t groups_asked, ids_asked; // by a key
+    bool groups_fixed, ids_fixed;     // by their own keys
+    uint32_t groups_led, ids_led;     // partitions, as `state` knows them
+    uint64_t lower_at;                // ns
 };
 
-// Reads the limits from the configuration in force.
-void coord_limits_configure(struct coord_limits *l, const struct config *cfg);
+// Reads the limits from the configuration in force. `reactors`: all that the broker has.
+void coord_limits_configure(struct coord_limits *l, const struct config *cfg, uint32_t reactors);
 // Once a turn.
 void coord_limits_sync(struct coord_limits *l);
 

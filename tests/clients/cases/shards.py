@@ -51,6 +51,14 @@ def defaults(ctx):
     broker.stop()
 
 
+def limits_stay(ctx):
+    """A set sluice.pool.bytes allows the coordinators a quarter of it for each reactor, however few have a shard."""
+    config = {"sluice.reactors": 7, "sluice.pool.bytes": 4 << 30, "sluice.metrics.listener": f"127.0.0.1:{free_port()}"}
+    broker = ctx.broker(SMALL | config, "limits")
+    wait_until(lambda: metric(broker, 'sluice_limit_max{limit="transactional_ids_bytes"}') >= 7 << 30, 30, "a limit of 7 GiB")
+    broker.stop()
+
+
 def cores_of(broker, prefix):
     """The name and the allowed cores of each thread whose name begins so."""
     found = []
@@ -131,6 +139,7 @@ def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("shards/defaults", lambda: defaults(ctx), ctx.logs)
+    ctx.results.run("shards/limits-stay", lambda: limits_stay(ctx), ctx.logs)
     if len(os.sched_getaffinity(0)) < 2:
         ctx.results.skip("shards/pinning", "needs two cores")
     else:
