@@ -39,17 +39,20 @@ void reserve_unlock(struct reserve *r)
     r->locked = false;
 }
 
-static io_file open_file(struct reserve *r, bool may_create)
+// `size` gets the file's size. That of a lasting reserve may have been changed by an earlier run, or by an operator.
+static io_file open_file(struct reserve *r, bool may_create, uint64_t *size)
 {
     struct io_stat st;
     SL_ASSERT(r->locked && r->path[0]);
     io_file f = fio_open(r->path, IO_RDWR | (may_create ? IO_CREATE : 0), 0600);
+    *size = r->bytes;
     if (r->kind == RESERVE_LASTING)
-        r->bytes = f >= 0 && !fio_stat(r->path, &st) ? st.size : 0;
+        *size = f >= 0 && !fio_stat(r->path, &st) ? st.size : 0;
+    r->bytes = SL_MIN(*size, (uint64_t)r->bytes);
     return f;
 }
 
-// `rc` is the result of changing the file's size to `bytes`.
+// `rc` is the result of a change after which `bytes` are allocated.
 static int finish_change(struct reserve *r, io_file f, int rc, uint64_t bytes)
 {
     if (!rc && r->kind == RESERVE_OF_RUN)
@@ -63,7 +66,8 @@ static int finish_change(struct reserve *r, io_file f, int rc, uint64_t bytes)
 // Only the new part is allocated, because XFS needs free space for all of a range, also for the blocks that the file already has.
 int reserve_grow(struct reserve *r, uint64_t bytes)
 {
-    io_file f = open_file(r, !r->bytes || r->kind == RESERVE_LASTING);
+    uint64_t size;
+    io_file f = open_file(r, !r->bytes || r->kind == RESERVE_LASTING, &size);
     if (f < 0)
         return f;
     uint64_t from = r->bytes;
@@ -71,14 +75,16 @@ int reserve_grow(struct reserve *r, uint64_t bytes)
     return finish_change(r, f, rc, SL_MAX(from, bytes));
 }
 
-int reserve_shrink(struct reserve *r, uint64_t bytes, uint64_t *freed)
+int reserve_shrink(struct reserve *r, uint64_t bytes, uint64_t *had)
 {
-    io_file f = open_file(r, false);
-    uint64_t from = r->bytes, to = from - SL_MIN(bytes, from);
-    int rc = f < 0 ? f : finish_change(r, f, fio_ftruncate(f, to), to);
-    if (freed)
-        *freed = from - r->bytes;
-    return rc;
+    uint64_t size;
+    io_file f = open_file(r, false, &size);
+    if (had)
+        *had = size;
+    if (f < 0)
+        return f;
+    size -= SL_MIN(bytes, size);
+    return finish_change(r, f, fio_ftruncate(f, size), SL_MIN(size, (uint64_t)r->bytes));
 }
 
 void reserve_remove(struct reserve *r)

@@ -22,7 +22,9 @@ enum reserve_kind {
 struct reserve {
     char path[SL_PATH_BYTES];
     enum reserve_kind kind;
-    _Atomic uint64_t bytes; // the allocated size after the last change; it may be read without the lock
+    // The bytes from the file's start that this run has allocated; they may be read without the lock. The file of an earlier run may be
+    // longer, but its size proves nothing: a copy of the directory can leave it sparse.
+    _Atomic uint64_t bytes;
     _Atomic bool locked;
 };
 
@@ -35,12 +37,12 @@ bool reserve_try_lock(struct reserve *r);
 bool reserve_lock(struct reserve *r, uint64_t patience_ns);
 void reserve_unlock(struct reserve *r);
 
-// Grows the file to `bytes`, a multiple of IO_BLOCK, unless it has as many. An empty reserve is created; its name is not synced.
+// Allocates the file's first `bytes`, a multiple of IO_BLOCK. An empty reserve is created; its name is not synced.
 // After a failure the file may keep a part of the new space, which reserve_shrink frees.
 int reserve_grow(struct reserve *r, uint64_t bytes);
 // Frees `bytes`, a multiple of IO_BLOCK, or all that there are. With 0 it frees only what a failed reserve_grow has kept.
-// `freed` may be NULL; it gets the bytes by which the reserve has become smaller.
-int reserve_shrink(struct reserve *r, uint64_t bytes, uint64_t *freed);
+// `had` may be NULL; it gets the file's size before the change.
+int reserve_shrink(struct reserve *r, uint64_t bytes, uint64_t *had);
 // Removes the file. The reserve counts as empty even if that fails: the next reserve_grow then takes the file over.
 void reserve_remove(struct reserve *r);
 

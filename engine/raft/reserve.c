@@ -16,19 +16,19 @@ static const uint64_t REFILL_NS = 5ull * 1000 * 1000 * 1000;
 bool rlog_reserve_spend(struct rlog *l, int rc, size_t bytes)
 {
     struct rlog_reserve *r = &l->reserve;
-    uint64_t freed;
+    uint64_t had, piece = SL_ALIGN_UP((uint64_t)bytes + SLACK, (uint64_t)IO_BLOCK);
     if (!io_is_no_space(rc) || !r->wanted || SL_CANARY(NO_METADATA_RESERVE))
         return false;
     (void)reserve_lock(&r->file, UINT64_MAX);
-    rc = reserve_shrink(&r->file, SL_ALIGN_UP((uint64_t)bytes + SLACK, (uint64_t)IO_BLOCK), &freed);
+    rc = reserve_shrink(&r->file, piece, &had);
     reserve_unlock(&r->file);
     if (rc)
         return false;
     r->refill_at = reactor_now(fiber_reactor(fiber_current())) + REFILL_NS;
     SL_LOG_EVERY(10000, SL_WARN, "quorum",
                  "metadata log disk is full, using its reserve dir=%s left_bytes=%llu", l->dir,
-                 (unsigned long long)r->file.bytes);
-    return freed;
+                 (unsigned long long)(had - SL_MIN(piece, had)));
+    return had;
 }
 
 // The file is not synced, since what a power failure takes is allocated again. Errors are ignored; the log's own writes will find them.

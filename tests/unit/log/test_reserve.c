@@ -35,7 +35,7 @@ static void assert_size(const struct reserve *r, uint64_t bytes)
 static void resize(void *arg)
 {
     struct reserve *r = arg;
-    uint64_t freed;
+    uint64_t had;
     begin(r, RESERVE_OF_RUN);
     assert_int_equal(reserve_grow(r, MIB), 0);
     assert_int_equal(reserve_grow(r, IO_BLOCK), 0);
@@ -43,11 +43,12 @@ static void resize(void *arg)
 
     sim_disk_fill_drive(run.host, 0, 0);
     assert_int_equal(reserve_grow(r, MIB + IO_BLOCK), -ENOSPC);
-    assert_int_equal(reserve_shrink(r, MIB / 2, &freed), 0);
-    assert_int_equal(freed, MIB / 2);
+    assert_int_equal(reserve_shrink(r, MIB / 2, &had), 0);
+    assert_int_equal(had, MIB);
+    assert_size(r, MIB / 2);
     assert_int_equal(fio_write_file("/d/note", "text", 4), 0);
-    assert_int_equal(reserve_shrink(r, MIB, &freed), 0);
-    assert_int_equal(freed, MIB / 2);
+    assert_int_equal(reserve_shrink(r, MIB, &had), 0);
+    assert_int_equal(had, MIB / 2);
     assert_size(r, 0);
 
     assert_int_equal(reserve_grow(r, IO_BLOCK), 0);
@@ -64,19 +65,19 @@ static void its_space_serves_a_write_on_a_full_disk(void **state)
 static void take_over(void *arg)
 {
     struct reserve *r = arg, next = {0};
-    uint64_t freed;
+    uint64_t had;
     begin(r, RESERVE_LASTING);
     assert_int_equal(reserve_grow(r, MIB), 0);
 
     reserve_init(&next, RESERVE_LASTING, "/d", "reserve");
     assert_true(reserve_try_lock(&next));
-    assert_int_equal(reserve_shrink(&next, IO_BLOCK, &freed), 0);
-    assert_int_equal(freed, IO_BLOCK);
-    assert_size(&next, MIB - IO_BLOCK);
+    assert_int_equal(reserve_shrink(&next, IO_BLOCK, &had), 0);
+    assert_int_equal(had, MIB);
+    assert_int_equal(sim_disk_size(run.host, "/d/reserve"), MIB - IO_BLOCK);
 
     assert_int_equal(fio_unlink("/d/reserve", false), 0);
-    assert_int_equal(reserve_shrink(&next, IO_BLOCK, &freed), -ENOENT);
-    assert_int_equal(freed, 0);
+    assert_int_equal(reserve_shrink(&next, IO_BLOCK, &had), -ENOENT);
+    assert_int_equal(had, 0);
     assert_int_equal(reserve_grow(&next, MIB), 0);
     assert_size(&next, MIB);
 }
@@ -84,6 +85,29 @@ static void take_over(void *arg)
 static void a_lasting_one_goes_by_its_file(void **state)
 {
     play(take_over);
+}
+
+// A copy of the directory may leave the file sparse, at its full size or shorter.
+static void fill_holes(void *arg)
+{
+    assert_int_equal(fio_mkdir("/d", 0700), 0);
+    for (uint64_t size = MIB / 2; size <= MIB; size += MIB / 2) {
+        struct reserve r = {0};
+        io_file f = fio_open("/d/reserve", IO_RDWR | IO_CREATE, 0600);
+        assert_int_equal(fio_ftruncate(f, size), 0);
+        assert_int_equal(fio_close(f), 0);
+        uint64_t used = sim_disk_used(run.host);
+        reserve_init(&r, RESERVE_LASTING, "/d", "reserve");
+        assert_true(reserve_try_lock(&r));
+        assert_int_equal(reserve_grow(&r, MIB), 0);
+        assert_int_equal(sim_disk_used(run.host) - used, MIB);
+        reserve_remove(&r);
+    }
+}
+
+static void a_sparse_file_is_allocated(void **state)
+{
+    play(fill_holes);
 }
 
 static void unlock_later(void *reserve)
@@ -112,6 +136,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(its_space_serves_a_write_on_a_full_disk),
                                        cmocka_unit_test(a_lasting_one_goes_by_its_file),
+                                       cmocka_unit_test(a_sparse_file_is_allocated),
                                        cmocka_unit_test(the_lock_waits_for_as_long_as_asked)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
