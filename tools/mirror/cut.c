@@ -52,13 +52,14 @@ static int read_window(struct client *client, const struct compared_part *p, int
 }
 
 // Returns for how many of the first `n` offsets the windows agree. A record that only one side has may have been compacted away on the
-// other, so it counts as equal once a later record is equal.
-static int64_t equal_prefix(const struct window *theirs, const struct window *ours, int64_t n)
+// other, so it counts as equal once a later record is equal. Sets `differs` if the two have different records at one offset.
+static int64_t equal_prefix(const struct window *theirs, const struct window *ours, int64_t n, bool *differs)
 {
     int64_t equal = 0;
     for (int64_t i = 0; i < n; i++) {
         uint64_t x = theirs->hashes[i], y = ours->hashes[i];
-        if (x && y && x != y)
+        *differs = x && y && x != y;
+        if (*differs)
             break;
         if (x == y && (x || equal == i))
             equal = i + 1;
@@ -66,10 +67,11 @@ static int64_t equal_prefix(const struct window *theirs, const struct window *ou
     return equal;
 }
 
-int mirror_cut_settle(struct session *s, struct compared_part *p)
+int mirror_cut_settle(struct session *s, struct compared_part *p, bool *differs)
 {
     int64_t end = SL_MIN(p->source_stable, p->log_end);
     int rc = 0;
+    *differs = false;
     if (p->copied_end >= end)
         return 0;
     struct window *both = must_calloc(2, sizeof(*both));
@@ -78,7 +80,7 @@ int mirror_cut_settle(struct session *s, struct compared_part *p)
         rc = mirror_of_source(s, read_window(s->source, p, p->copied_end + n, true, &both[0]));
         if (!rc)
             rc = mirror_of_target(s, read_window(s->target, p, p->copied_end + n, false, &both[1]));
-        equal = rc ? 0 : equal_prefix(&both[0], &both[1], n);
+        equal = rc ? 0 : equal_prefix(&both[0], &both[1], n, differs);
     }
     free(both);
     return rc;

@@ -53,7 +53,7 @@ int mirror_cutover_commit(struct cutover *c);
 
 // ---- cut.c -----------------------------------------------------------------------------------------------------------
 // Raises `copied_end` over the records that a copier appended while the topic was being promoted. `source_stable` and `log_end` must have
-// been read after the promotion.
-int mirror_cut_settle(struct session *s, struct compared_part *p);
+// been read after the promotion. `differs` tells whether a record that is not the source's was found, so that no copy can follow.
+int mirror_cut_settle(struct session *s, struct compared_part *p, bool *differs);
 
 #endif

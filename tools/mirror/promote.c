@@ -356,15 +356,18 @@ static int settle_cuts(struct cutover *c)
         rc = mirror_compare_offsets(&c->now, TARGET_END);
     if (!rc)
         rc = mirror_cutover_require(c, MIRROR_FOUND_UNSEEN);
-    for (uint32_t i = 0; i < c->now.parts_n && !rc && !SL_CANARY(MIRROR_CUT_UNCOMMITTED); i++)
-        if (copies_below[i] && c->now.parts[i].log_end < copies_below[i])
+    for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++) {
+        bool differs = false;
+        int64_t below = copies_below[p - c->now.parts];
+        if (needs_cut(p->topic) && !p->topic->replaced)
+            rc = mirror_cut_settle(&c->s, p, &differs);
+        // Busy producers keep the log end ahead of the high watermark. But once one of their records is committed, so is every copy.
+        if (!rc && below && p->log_end < below && !differs && !SL_CANARY(MIRROR_CUT_UNCOMMITTED))
             rc = MIRROR_FAIL(
                 &c->s, -EAGAIN,
                 "target: the in-sync replicas of partition %s-%d do not have all copied records yet",
-                c->now.parts[i].topic->name, c->now.parts[i].index);
-    for (struct compared_part *p = c->now.parts; p < c->now.parts + c->now.parts_n && !rc; p++)
-        if (needs_cut(p->topic) && !p->topic->replaced)
-            rc = mirror_cut_settle(&c->s, p);
+                p->topic->name, p->index);
+    }
     return rc;
 }
 

@@ -144,3 +144,17 @@ void plot_forced_cut_beside_laggard(struct stage *s)
     await_command(s, k);
     expect_no_duplicate(s, k);
 }
+
+// A producer's committed record proves where the copies end, so the promotion does not wait for the records behind it.
+void plot_cut_before_uncommitted_writes(struct stage *s)
+{
+    const struct command *k = promote_beside_laggard(s, true);
+    stage_cut(s, 1, "2", false);
+    await_command(s, k);
+    write_to_source(s);
+    write_to_source(s);
+    STAGE_AWAIT(s, stage_try_write_at(s, stage_leader(s, "t"), "t", -1), "the target takes no writes");
+    stage_cut(s, 1, "2", true);
+    stage_begin_write(s, "t");
+    await_command(s, begin_command(s, run_promote, false));
+}

@@ -417,6 +417,7 @@ static const struct plot {
     {plot_cut_beside_laggard, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
     {plot_cut_beside_producer, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
     {plot_forced_cut_beside_laggard, SL_CANARY_MIRROR_CUT_UNCOMMITTED},
+    {plot_cut_before_uncommitted_writes, SL_CANARY_NONE},
     {plot_tier_stop_during_watch, SL_CANARY_TIER_WATCH_OUTLIVES_STOP},
     {plot_failing_probes, SL_CANARY_FAILED_PROBE_RECOVERS},
     {plot_failing_probes, SL_CANARY_FAILED_PROBE_HIDES_STALL},

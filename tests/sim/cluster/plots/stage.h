@@ -448,5 +448,6 @@ void plot_tier_recall_without_file(struct stage *s);
 void plot_cut_beside_laggard(struct stage *s);
 void plot_cut_beside_producer(struct stage *s);
 void plot_forced_cut_beside_laggard(struct stage *s);
+void plot_cut_before_uncommitted_writes(struct stage *s);
 
 #endif
