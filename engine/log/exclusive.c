@@ -81,3 +81,8 @@ void log_release(struct log *l, enum log_op op)
         log_become(l, LOG_OP_NONE);
     fiber_cond_broadcast(&l->env->changed);
 }
+
+void log_await_idle(struct log *l, uint64_t deadline)
+{
+    FIBER_AWAIT(&l->env->changed, deadline, !l->gate.inside);
+}

@@ -31,5 +31,7 @@ bool log_is_claimed(const struct log *l, enum log_op op);
 int log_acquire(struct log *l, enum log_op op, uint64_t deadline);
 // Ends the claim of a truncation or a move, and frees the log if that operation has acquired it. Does not suspend.
 void log_release(struct log *l, enum log_op op);
+// Fiber. Waits until no fiber is inside the log's gate, or until `deadline` (monotonic ns). It claims nothing.
+void log_await_idle(struct log *l, uint64_t deadline);
 
 #endif

@@ -542,6 +542,17 @@ static void wait_idle(struct shard *s)
     }
 }
 
+// A shutdown that fails closes no log, but writes may still use memory that is about to be freed. A broken disk may never end them.
+static void await_writes(struct shard *s)
+{
+    struct part *p, *tmp;
+    uint64_t deadline = reactor_now(s->r) + 2 * SECOND;
+    HASH_ITER(hh, s->parts, p, tmp)
+    {
+        log_await_idle(p->log, deadline);
+    }
+}
+
 static int close_all(struct shard *s)
 {
     struct bulk b;
@@ -578,6 +589,8 @@ static void stop_fiber(void *arg)
         journal_remove_free_files(s->journal);
     if (!rc)
         rc = close_all(s);
+    if (rc)
+        await_writes(s);
     (void)trash_empty(&s->env, true);
     if (s->journal)
         journal_close(s->journal);

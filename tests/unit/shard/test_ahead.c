@@ -505,17 +505,59 @@ static void test_seal_fails(void **state)
     down(b);
 }
 
+static void fail_during_seal(struct broker *b)
+{
+    struct log_home home = {.env = &b->s->env};
+    struct later_work w;
+    open_topic(b, 1);
+    b->s->env.seals.most = 0;
+    fill(b, 0);
+    roll(b, 0);
+    wait_ms(500);
+    sim_disk_slow_drive(b->host, 0, T_SECOND / 10);
+    b->s->env.seals.most = 1;
+    later_work_init(&w, &home, nothing);
+    later_add(&b->s->env.seals, &w, false);
+    later_forget(&b->s->env.seals, &home);
+    wait_ms(1);
+    background_fail(b->s, "the test", -EIO);
+    assert_int_equal(b->s->env.seals.running, 1);
+}
+
+// The memory that a write uses is freed after the shutdown.
+static void test_failed_stop_awaits_writes(void **state)
+{
+    struct broker *b = up(19);
+    t_run(b, fail_during_seal);
+    reactor_group_stop(b->g);
+    assert_true(sim_run(b->w, 600 * T_SECOND, t_stopped, b));
+    assert_int_equal(b->s->env.seals.running, 0);
+    t_crash(b, false);
+    t_boot_ok(b);
+    t_run(b, verify);
+    down(b);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_takes_it),     cmocka_unit_test(test_goes_inline),
-        cmocka_unit_test(test_written_back), cmocka_unit_test(test_stopped),
-        cmocka_unit_test(test_not_taken),    cmocka_unit_test(test_deleted),
-        cmocka_unit_test(test_killed),       cmocka_unit_test(test_power_cut),
-        cmocka_unit_test(test_trimmed),      cmocka_unit_test(test_no_space),
-        cmocka_unit_test(test_given_back),   cmocka_unit_test(test_limit),
-        T_BOTH_ENTRIES(many_rolls),          cmocka_unit_test(test_seals),
-        cmocka_unit_test(test_seal_fails),   cmocka_unit_test(test_file_is_removed),
+        cmocka_unit_test(test_takes_it),
+        cmocka_unit_test(test_goes_inline),
+        cmocka_unit_test(test_written_back),
+        cmocka_unit_test(test_stopped),
+        cmocka_unit_test(test_not_taken),
+        cmocka_unit_test(test_deleted),
+        cmocka_unit_test(test_killed),
+        cmocka_unit_test(test_power_cut),
+        cmocka_unit_test(test_trimmed),
+        cmocka_unit_test(test_no_space),
+        cmocka_unit_test(test_given_back),
+        cmocka_unit_test(test_limit),
+        T_BOTH_ENTRIES(many_rolls),
+        cmocka_unit_test(test_seals),
+        cmocka_unit_test(test_failed_stop_awaits_writes),
+        cmocka_unit_test(test_seal_fails),
+        cmocka_unit_test(test_file_is_removed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
