@@ -123,7 +123,7 @@ static void child(const struct options *o, uint64_t seed, struct totals *sum)
                     .with = o->with,
                     .origin = o->origin,
                     .sum = sum};
-    speed_begin_seed(o->tests_speed || (seed <= SPEED_FIXED_SEEDS && !o->salt));
+    speed_begin_seed(seed <= SPEED_FIXED_SEEDS && !o->salt, o->tests_speed);
     script_start(&r);
     fetch_ends_watch(&r);
     if (o->quorum)

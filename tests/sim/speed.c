@@ -18,7 +18,8 @@ enum { NAME_BYTES = 100, FIGURES_MAX = 1 << 20 };
 struct figure {
     uint64_t seed;
     double value, bound;
-    int sign; // 1: more is worse; -1: less is
+    int sign;     // 1: more is worse; -1: less is
+    bool is_rare; // of speed_rarely
     char name[NAME_BYTES];
 };
 
@@ -27,7 +28,7 @@ static struct {
     _Atomic size_t n;
     struct figure all[FIGURES_MAX];
 } * figures;
-static bool are_tests;
+static bool are_tests, searches_canary;
 
 void speed_collect(void)
 {
@@ -36,14 +37,21 @@ void speed_collect(void)
     SL_ASSERT(figures != MAP_FAILED);
 }
 
-void speed_begin_seed(bool bounds_are_tests)
+void speed_begin_seed(bool is_fixed, bool for_canary)
 {
-    are_tests = bounds_are_tests;
+    are_tests = is_fixed || for_canary;
+    searches_canary = for_canary;
 }
 
 static bool misses(const struct figure *f)
 {
     return !(f->sign * f->value <= f->sign * f->bound); // so does a value that is not a number
+}
+
+// Whether the figure counts towards the tenth of the seeds that may miss a bound.
+static bool is_slow(const struct figure *f)
+{
+    return !f->is_rare && misses(f);
 }
 
 __attribute__((format(printf, 3, 0))) static void record(struct run *r, struct figure f, const char *fmt,
@@ -54,7 +62,7 @@ __attribute__((format(printf, 3, 0))) static void record(struct run *r, struct f
     size_t at = figures ? atomic_fetch_add(&figures->n, 1) : FIGURES_MAX;
     if (at < FIGURES_MAX)
         figures->all[at] = f;
-    bool fails = are_tests && misses(&f);
+    bool fails = (f.is_rare ? searches_canary : are_tests) && misses(&f);
     if (fails || r->verbose)
         (void)fprintf(stderr, "%s seed=%" PRIu64 ": %s: %.4g; the bound is %.4g\n",
                       fails ? "FAILED" : "speed:", f.seed, f.name, f.value, f.bound);
@@ -78,6 +86,14 @@ void speed_at_least(struct run *r, double value, double bound, const char *fmt, 
     va_end(args);
 }
 
+void speed_rarely(struct run *r, bool happened, const char *fmt, ...)
+{
+    va_list args;
+    va_start(args, fmt);
+    record(r, (struct figure){.value = happened, .sign = 1, .is_rare = true}, fmt, args);
+    va_end(args);
+}
+
 // By name, then from the best to the worst. The seed breaks ties, so that --jobs changes nothing.
 static int in_order(const void *a, const void *b)
 {
@@ -93,7 +109,7 @@ static int in_order(const void *a, const void *b)
 static int by_seed(const void *a, const void *b)
 {
     const struct figure *x = a, *y = b;
-    return x->seed != y->seed ? (x->seed > y->seed) - (x->seed < y->seed) : misses(y) - misses(x);
+    return x->seed != y->seed ? (x->seed > y->seed) - (x->seed < y->seed) : is_slow(y) - is_slow(x);
 }
 
 struct seed_counts {
@@ -108,7 +124,7 @@ static struct seed_counts count_seeds(struct figure *f, size_t n)
     for (size_t i = 0; i < n; i++) {
         bool first = !i || f[i - 1].seed != f[i].seed;
         seeds.all += first;
-        seeds.missing += first && misses(&f[i]);
+        seeds.missing += first && is_slow(&f[i]);
     }
     return seeds;
 }
@@ -122,7 +138,9 @@ static bool report_figure(struct figure *f, size_t n)
     printf("speed: %6zu %6zu %8.5g %8.5g %8.5g %8.5g %14" PRIu64 "  %s\n", n, missed, f[n / 2].value,
            f[n * 9 / 10].value, f[n - 1].value, f[n - 1].bound, f[n - 1].seed, f->name);
     struct seed_counts seeds = count_seeds(f, n);
-    if (seeds.missing <= seeds.all / 10 + 1)
+    if (f->is_rare)
+        seeds.missing = missed;
+    if (seeds.missing <= (f->is_rare ? SL_MAX(seeds.all / 100, UINT64_C(1)) : seeds.all / 10 + 1))
         return true;
     printf("FAILED: %" PRIu64 " of %" PRIu64 " seeds miss the bound on %s\n", seeds.missing, seeds.all,
            f->name);

@@ -23,12 +23,15 @@ __attribute__((format(printf, 4, 5))) void speed_at_most(struct run *r, double v
                                                          const char *fmt, ...);
 __attribute__((format(printf, 4, 5))) void speed_at_least(struct run *r, double value, double bound,
                                                           const char *fmt, ...);
+// Records, once in a seed, whether something has happened that the product allows in rare histories. The run fails if it happens in more
+// than one seed, and in more than 1 % of those that recorded it. A single seed fails only while a canary is searched.
+__attribute__((format(printf, 3, 4))) void speed_rarely(struct run *r, bool happened, const char *fmt, ...);
 
 // ---- for main.c
 // Before the first seed is forked. Without it nothing is recorded.
 void speed_collect(void);
 // In a seed's process, before its story.
-void speed_begin_seed(bool bounds_are_tests);
+void speed_begin_seed(bool is_fixed, bool for_canary);
 // While no seed runs: how many must have run before the misses so far can be judged, 50 at most. Four seeds say nothing of a tenth.
 uint64_t speed_seeds_needed(void);
 // Prints a line for each name to stdout, when all `ran` seeds have ended. False, with a line that says why: too many have missed.

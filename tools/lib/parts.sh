@@ -227,6 +227,7 @@ part_sim() {
         fresh_seeds "$BUILD/sluice-sim" $((base + 1)) 1
         seeds "$BUILD/sluice-sim" 0 24
         canaries --salt "$(seeds_date)"
+        checked "$BUILD/sluice-sim" --latency --set latency-fault=9 --seeds 1..1000 --jobs "$JOBS" # enough to judge a rate of 1 %
         checked "$BUILD/sluice-sim" --progress more-reactors --seeds 1..5 --jobs "$JOBS"
         build asan sluice-sim
         fresh_seeds "$BUILD/asan/sluice-sim" $((base + 50001)) 6

@@ -2,6 +2,7 @@
 #include "tests/sim/cluster/latency/latency.h"
 
 #include "tests/sim/cluster/latency/days.h"
+#include "tests/sim/speed.h"
 #include "tests/sim/steer.h"
 
 enum {
@@ -224,9 +225,8 @@ static void flapping_disk(struct trial *t)
 }
 
 // ---- no node is an outlier ----------------------------------------------------------------------------------------------------
-static void expect_no_removal(struct trial *t, uint32_t ms)
+static void expect_no_hand_over(struct trial *t, uint32_t ms)
 {
-    t->removable = 0;
     trial_pass(t, ms);
     trial_expect(t, LOAD_PRODUCE, TRIAL_UNBOUNDED, TRIAL_UNBOUNDED);
     if (!t->load.gauges[LOAD_PRODUCE].completed)
@@ -238,6 +238,12 @@ static void expect_no_removal(struct trial *t, uint32_t ms)
             (!may_elect && machine_metric(m, METRIC_SLOW_CONTROLLER_HAND_OVERS)))
             run_fail(t->r, "%s: node %d hands over", t->name, m->id);
     }
+}
+
+static void expect_no_removal(struct trial *t, uint32_t ms)
+{
+    t->removable = 0;
+    expect_no_hand_over(t, ms);
 }
 
 static void equally_slow_disks(struct trial *t)
@@ -253,7 +259,8 @@ static void equally_slow_disks(struct trial *t)
     expect_no_removal(t, 2000);
 }
 
-// Every node has every partition, so the disks have the same load.
+// Every node has every partition, so the disks have the same load. One of them can still fall behind alone, and then looks like a slow
+// disk (docs/internals/slow-nodes.md). That must be rare, and min.insync.replicas must remain.
 static void overloaded_disks(struct trial *t)
 {
     t->replicas = t->c.n;
@@ -264,9 +271,12 @@ static void overloaded_disks(struct trial *t)
     begin(t);
     t->load.value_bytes = LOAD_VALUE_MAX >> run_below(t->r, 4);
     t->load.rate = 2000;
-    expect_no_removal(t, 5000);
+    t->removable = UINT32_MAX;
+    t->least_in_sync = t->c.min_isr;
+    expect_no_hand_over(t, 5000);
     t->load.value_bytes = t->load.rate = 30;
-    expect_no_removal(t, 2000);
+    expect_no_hand_over(t, 2000);
+    speed_rarely(t->r, t->removals, "%s: a replica leaves an ISR", t->name);
 }
 
 // A hard disk among SSDs, or a far region. A restarted node has no history of it.

@@ -98,6 +98,9 @@ static void see_isrs(struct trial *t, const struct meta_image *img)
             if (left & ~t->removable)
                 run_fail(t->r, "%s: node %d leaves the ISR of %s-%u", t->name,
                          __builtin_ctz(left & ~t->removable), TOPICS[kind], i);
+            if (p->isr_n < t->least_in_sync)
+                run_fail(t->r, "%s: %s-%u has only %u replicas in sync", t->name, TOPICS[kind], i,
+                         (unsigned)p->isr_n);
             seen->isr = isr;
             seen->removals += left != 0;
             t->removals += left != 0;

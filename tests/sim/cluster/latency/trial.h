@@ -25,6 +25,7 @@ struct trial {
     int32_t txn_coordinator; // likewise
     int32_t txn_leader;      // of the partition that transactions write to
     uint32_t removable;      // nodes, by bit `id`: any other that leaves an ISR fails the seed
+    uint32_t least_in_sync;  // a smaller ISR fails the seed
     uint32_t removals;       // of any node from any partition
     uint32_t most_removals;  // from one partition
     bool in_sync;            // every replica is
