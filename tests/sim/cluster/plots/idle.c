@@ -192,8 +192,14 @@ static void settle_fetches(struct stage *s)
 void plot_trim_beside_long_waits(struct stage *s)
 {
     enum { FETCHES_MOST = 16 };
-    static const char *const LONG_WAIT[] = {"replica.fetch.wait.max.ms", "500", "replica.lag.time.max.ms",
-                                            "10000", NULL};
+    // Only a fetch session lets the leader know which log start a follower has been sent.
+    static const char *const LONG_WAIT[] = {"replica.fetch.wait.max.ms",
+                                            "500",
+                                            "replica.lag.time.max.ms",
+                                            "10000",
+                                            "max.incremental.fetch.session.cache.slots",
+                                            "1000",
+                                            NULL};
     s->settings = LONG_WAIT;
     s->one_reactor = true; // one fetcher
     stage_allow_hangs(s);
