@@ -319,6 +319,7 @@ kinds_of_story() {
 48 30 --latency
 0 12 --latency --set latency-fault=0
 24 12 --latency --set latency-fault=7,slow-ms=200,extra-nodes=0,partitions=1
+24 12 --latency --set latency-fault=9
 12 12 --latency --set latency-fault=13
 12 12 --latency --set latency-fault=14
 4 12 --latency --set latency-fault=15

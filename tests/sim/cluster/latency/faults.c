@@ -277,6 +277,7 @@ static void overloaded_disks(struct trial *t)
     t->load.value_bytes = t->load.rate = 30;
     expect_no_hand_over(t, 2000);
     speed_rarely(t->r, t->removals, "%s: a replica leaves an ISR", t->name);
+    t->removable = 0;
 }
 
 // A hard disk among SSDs, or a far region. A restarted node has no history of it.
