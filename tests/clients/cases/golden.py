@@ -33,7 +33,9 @@ def opens(ctx, archive, shards, disk=None):
     same(0, done.returncode, f"exit status of log check; {done.stdout}{done.stderr}")
     with golden.full(disk, broker):
         broker.start()
-        what.verify(broker)
+        if disk:  # A full disk may refuse even a duplicate, so a kind whose check sends one has another that only reads.
+            getattr(what, "verify_records", what.verify)(broker)
+    what.verify(broker)
     broker.stop()  # and once more, as this build leaves it
     broker.config |= golden.threads(1)
     broker.start()

@@ -56,8 +56,8 @@ def read(c, topic, partition):
     return out, last
 
 
-def verify(broker):
-    """Every record is there and nothing else; the idempotent producer goes on where it was."""
+def verify_records(broker):
+    """Every record is there and nothing else."""
     with wire.Connection(broker.host, broker.port) as c:
         for topic, parts in TOPICS.items():
             c.wait_for_leaders(topic, parts)
@@ -67,6 +67,12 @@ def verify(broker):
                 got, last = read(c, topic, p)
                 same(len(want), len(got), f"records of {topic}-{p}")
                 same(want, got, f"records of {topic}-{p}")
+
+
+def verify(broker):
+    """The same, and the idempotent producer goes on where it was."""
+    verify_records(broker)
+    with wire.Connection(broker.host, broker.port) as c:
         sequence = ROUNDS * PER_BATCH
         got, last = read(c, "gold.idempotent", 0)
         twice = batch.encode(values("gold.idempotent", 0, ROUNDS - 1), pid=last.pid, epoch=last.epoch,

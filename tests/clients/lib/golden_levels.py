@@ -48,6 +48,9 @@ def enforces_ranges(broker):
     return errors == {"near": UNKNOWN_TOPIC, "far": NOT_AUTHORIZED}
 
 
+verify_records = golden.verify_records
+
+
 def verify(broker):
     """Does without Kafka's jars, which `diskfull` does not install."""
     golden.verify(broker)

@@ -30,6 +30,13 @@ def fill(broker):
     wait_until(lambda: list(broker.data.glob("sluice.journal.d/*.producers")), 60, "a producer file")
 
 
+def verify_records(broker):
+    with wire.Connection(broker.host, broker.port) as c:
+        c.wait_for_leaders("many", 1)
+        got = [r.value for head, raw in batch.batches(c.fetch("many", 0, 0).records) for r in batch.decode_records(head, raw)]
+        same([b"%d/%d" % record for records in ROUNDS for record in records], got, "records")
+
+
 def verify(broker):
     """Each producer's last batch is recognized as a duplicate."""
     records = [record for records in ROUNDS for record in records]
@@ -38,5 +45,4 @@ def verify(broker):
         c.wait_for_leaders("many", 1)
         for pid, (sequence, offset) in last.items():
             same(offset, send(c, pid, sequence), f"offset of producer {pid}'s last batch")
-        got = [r.value for head, raw in batch.batches(c.fetch("many", 0, 0).records) for r in batch.decode_records(head, raw)]
-        same([b"%d/%d" % record for record in records], got, "records")
+    verify_records(broker)

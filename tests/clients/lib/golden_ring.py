@@ -30,12 +30,17 @@ def fill(broker):
     same([".ring"], holders, "the files that have the last record")
 
 
-def verify(broker):
-    """Every record is there, and the idempotent producer's last batch is known."""
+def verify_records(broker):
     with wire.Connection(broker.host, broker.port) as c:
         c.wait_for_leaders("cached", PARTITIONS)
         for p in range(PARTITIONS):
             same([value("cached", p, i) for i in range(BATCHES)], [r.value for r in records(c, "cached", p)], f"records of cached-{p}")
+
+
+def verify(broker):
+    """Every record is there, and the idempotent producer's last batch is known."""
+    verify_records(broker)
+    with wire.Connection(broker.host, broker.port) as c:
         _, last = golden.read(c, "cached", 0)
         data = batch.encode([value("cached", 0, BATCHES - 1)], pid=last.pid, epoch=last.epoch, sequence=BATCHES - 1)
         again = c.produce("cached", 0, data)
