@@ -61,9 +61,8 @@ struct rlog_unread {
 // The file sluice.reserve, which holds disk space for the log.
 struct rlog_reserve {
     struct reserve file;
-    struct store *store; // lends from its ballast until the file has had its full size in this run; then NULL
-    uint64_t wanted;     // its full size in bytes; 0: there is no reserve
-    uint64_t refill_at;  // the earliest time to grow it again, in ns on the reactor's clock
+    uint64_t wanted;    // its full size in bytes; 0: there is no reserve
+    uint64_t refill_at; // the earliest time to grow it again, in ns on the reactor's clock
 };
 
 struct rlog {
@@ -72,7 +71,7 @@ struct rlog {
     int64_t segment_ms;     // or when its batches' timestamps span more than this
     // Called for each control batch that is appended, or found after the newest snapshot. Returns 0 or -errno.
     int (*on_control)(struct rlog *l, const uint8_t *batch);
-    struct rlog_reserve reserve; // the owner sets file, store and wanted
+    struct rlog_reserve reserve; // the owner sets file and wanted
 
     struct rlog_segment *segments; // at least one
     uint32_t segments_n, segments_cap;

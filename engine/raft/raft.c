@@ -272,7 +272,6 @@ static void configure(struct raft *q, const struct raft_options *o)
     q->log.segment_ms = cfg_int(c, CFG_METADATA_LOG_SEGMENT_MS);
     reserve_init(&q->log.reserve.file, RESERVE_LASTING, o->dir, RESERVE_FILE);
     q->log.reserve.wanted = SL_ALIGN_UP(o->reserve_bytes, (uint64_t)IO_BLOCK);
-    q->log.reserve.store = o->store;
     q->log.on_control = voters_on_control;
     q->log.file = q->log.tail_file = -1;
 }

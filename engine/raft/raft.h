@@ -27,17 +27,13 @@ struct raft_address {
     uint16_t port; // 0: the address is not known
 };
 
-struct store;
-
 struct raft_options {
     const struct config *cfg; // roles, voters, listeners, timers, retention; must outlive the quorum
     const char *dir;          // the log directory; copied
     const char *cluster_id;   // copied
     int32_t node_id;
     struct sl_uuid directory_id;
-    uint64_t reserve_bytes; // disk space kept for the log in <dir>/sluice.reserve; 0: none
-    struct store
-        *store; // the store of `dir`, whose ballast stands in for a reserve that does not fit; may be NULL
+    uint64_t reserve_bytes;       // disk space kept for the log in <dir>/sluice.reserve; 0: none
     struct raft_arbiter *arbiter; // ZooKeeper decides in place of a majority (arbiter.h); NULL: no arbiter
     bool accept_loss;             // for raft_recover: open a corrupt log even if this node is the only voter
     // Checks each fetched data record before it is stored. Returning -errno, with a message in `err`, fails the quorum. May be NULL.

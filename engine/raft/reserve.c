@@ -4,32 +4,14 @@
 // free the disk. So after ENOSPC or EDQUOT the reserve is shortened, and the write is repeated. It is given up in small pieces, since
 // whatever filled the disk takes what is left of each. When nothing is left, the write's error is returned. Every 5 s the quorum tries
 // to grow the reserve back to its full size.
-//
-// A node may start on a full disk without a reserve, because the last run has used it up, or was of a release that had none. The start's
-// journals and *ballast* (the space kept for the next start) then take all that it frees, so the log borrows from that ballast.
 #include "engine/raft/log_private.h"
 
 #include "engine/base/canary.h"
 #include "engine/base/log.h"
-#include "engine/base/time_units.h"
 #include "engine/io/shortage.h"
-#include "engine/log/journal/store.h"
 
 enum { SLACK = 16 << 10 }; // extra bytes in each piece, for directory entries and the file system's extents
 static const uint64_t REFILL_NS = 5ull * 1000 * 1000 * 1000;
-
-// A shard may still be making the ballast, or another borrower may have it, so this tries for 3 s.
-static bool borrow_ballast(struct store *store, uint64_t bytes)
-{
-    for (int tries = 0; store && tries < 30 && !store_failed(store); tries++) {
-        if (store_borrow_ballast(store, bytes, false)) {
-            store_end_borrowing(store);
-            return true;
-        }
-        fiber_sleep(100 * MS);
-    }
-    return false;
-}
 
 bool rlog_reserve_spend(struct rlog *l, int rc, size_t bytes)
 {
@@ -40,13 +22,13 @@ bool rlog_reserve_spend(struct rlog *l, int rc, size_t bytes)
     (void)reserve_lock(&r->file, UINT64_MAX);
     rc = reserve_shrink(&r->file, piece, &had);
     reserve_unlock(&r->file);
-    if (rc && rc != -ENOENT)
+    if (rc)
         return false;
     r->refill_at = reactor_now(fiber_reactor(fiber_current())) + REFILL_NS;
     SL_LOG_EVERY(10000, SL_WARN, "quorum",
                  "metadata log disk is full, using its reserve dir=%s left_bytes=%llu", l->dir,
                  (unsigned long long)(had - SL_MIN(piece, had)));
-    return had || borrow_ballast(r->store, piece);
+    return had;
 }
 
 // The file is not synced, since what a power failure takes is allocated again. Errors are ignored; the log's own writes will find them.
@@ -56,8 +38,7 @@ void rlog_reserve_refill(struct rlog *l, uint64_t now)
     if (r->file.bytes >= r->wanted || now < r->refill_at || !reserve_try_lock(&r->file))
         return;
     r->refill_at = now + REFILL_NS;
-    if (!reserve_grow(&r->file, r->wanted))
-        r->store = NULL;
+    (void)reserve_grow(&r->file, r->wanted);
     reserve_unlock(&r->file);
 }
 

@@ -145,7 +145,6 @@ static int open_log(struct node *n, char *err, size_t cap)
         .node_id = m->id.node_id,
         .directory_id = m->id.directory_id,
         .reserve_bytes = (uint64_t)SL_MIN(cfg_int(m->cfg, CFG_SLUICE_JOURNAL_FILE_BYTES), RESERVE_MAX),
-        .store = m->store,
         .arbiter = n->host.arbiter,
         .check = features_check_record,
         .changed = loader_changed,
