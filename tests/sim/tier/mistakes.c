@@ -104,6 +104,16 @@ static bool is_marked(const struct ledger *l)
     return marked == l->log_start && l->permits.asked <= marked;
 }
 
+static bool is_uploaded(const struct ledger *l, int64_t offset)
+{
+    objects_each(o, &l->t->store, l->prefix)
+    {
+        if (o->kind == OBJECT_RECORDS && o->records.end > offset)
+            return true;
+    }
+    return false;
+}
+
 static void lose_tier_file(const struct victim *v)
 {
     char path[PATH_BYTES];
@@ -193,10 +203,12 @@ static void damage(const struct victim *v)
         rot_records(v, i);
     else if (what >= 6 && !v->t->placed)
         spoil_epochs(v);
-    // A standalone broker's story reads committed records in the end, when those of such a topic are remote.
+    // A standalone broker's story reads committed records in the end, when those of such a topic are uploaded. They may
+    // still be local too, so the index must be one that an upload has yet to correct.
     bool leaves = v->t->placed || (v->l->cfg.tiered && !v->t->expendable(v->l->topic));
     for (uint32_t k = 0; what >= 3 && what < 6 && leaves && k + 1 < v->n; k++)
         if (segment_file(v, (i + k) % (v->n - 1), "txnindex", path) > 0 &&
+            (v->t->placed || !is_uploaded(v->l, v->bases[(i + k) % (v->n - 1)])) &&
             spoil(v, (i + k) % (v->n - 1), "txnindex")) {
             // Without checksums, as in a log that Kafka wrote, only the upload can notice.
             snprintf(path, sizeof(path), "%s/" ABORTED_SUMS_FILE, v->dir);
