@@ -52,7 +52,7 @@ def disguise_copy(node):
 
 
 def opens(ctx, archive, shards=3, disk=None):
-    c = Cluster(ctx, {**QUICK, **golden.CONFIG, **golden.threads(shards)})
+    c = Cluster(ctx, {**QUICK, **golden.CONFIG, **golden.threads(shards), "log.retention.ms": -1})
     golden.unpack(archive, ctx.tmp / "golden")
     for n in map(c.add, ROLES):
         golden.place(n, n.id == 2 and disk)

@@ -50,7 +50,7 @@ def make(ctx, archive):
 
 
 def opens(ctx, archive, shards=1, disk=None):
-    c = Cluster(ctx, {**QUICK, **CONFIG, **golden.threads(shards)})
+    c = Cluster(ctx, {**QUICK, **CONFIG, **golden.threads(shards), "log.retention.ms": -1})
     golden.unpack(archive, ctx.tmp / "golden")
     for n in (c.add(CONTROLLER), c.add(BROKER)):
         golden.place(n, n.roles == BROKER and disk)
