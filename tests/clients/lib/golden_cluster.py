@@ -56,6 +56,8 @@ def opens(ctx, archive, shards=1, disk=None):
         golden.place(n, n.roles == BROKER and disk)
         shutil.copytree(ctx.tmp / "golden" / n.roles, n.data, dirs_exist_ok=True)
         run([ctx.build / "sluice", "log", "check", n.data])
+    if disk:  # This directory is older than the metadata log's reserve, and a node without one ends on a full disk.
+        (c.brokers[0].data / "sluice.reserve").write_bytes(bytes(CONFIG["sluice.journal.file.bytes"]))
     for full in (disk, None):  # and once more, as this build leaves it
         with golden.full(full, c.brokers[0]):
             c.start()
