@@ -447,7 +447,7 @@ part_chaos() {
     local base=$(($(seeds_date) * 100))
     programs asan
     long || { counted tests/clients/chaos "$BUILD/asan" --deps "$BUILD"; return; }
-    by_seed $((base + 1)) $((base + 24)) tests/clients/chaos "$BUILD/asan" --deps "$BUILD" --long --jobs 3
+    by_seed $((base + 1)) $((base + 24)) tests/clients/chaos "$BUILD/asan" --deps "$BUILD" --long --jobs 2
 }
 
 # Many ordinary clients, of which some pause. Sanitizers would hide whether memory stays within the plan.
