@@ -370,7 +370,7 @@ void story_await_durable(struct run *r)
 // ---- the parts of a life --------------------------------------------------------------------------------------------------
 static void wait_or_fail(struct run *r, struct life *l, bool (*done)(void *), void *arg, const char *what)
 {
-    // A start repeats a read that meets an unreadable sector five times in 3.1 s. Only that earns it more than 120 s.
+    // A start repeats a read that fails five times in 3.1 s. Only that earns it more than 120 s.
     const uint64_t *unreadable = &sim_world_stats(r->w)->unreadable_reads;
     uint64_t counted = *unreadable, allowed = 120 * SEC;
     for (uint64_t spent = 0; allowed && spent < 600 * SEC; counted = *unreadable) {

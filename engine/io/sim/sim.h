@@ -129,7 +129,7 @@ struct sim_stats {
     uint64_t extending_writes; // IO_DIRECT writes beyond the size
     uint64_t hole_writes;      // IO_DIRECT writes into unallocated space below the size (lost in a power cut)
     uint64_t unstable_writes;  // whose buffer changed while they were in flight
-    uint64_t unreadable_reads; // that met a sector which cannot be read
+    uint64_t unreadable_reads; // that met a sector which cannot be read, or an injected error
     uint64_t faults;           // injected, power cuts' sector choices not counted
     uint64_t shortages;        // of these, by sim_host_shortage
     uint64_t kills, power_cuts, late_writes, garbage_sectors, lost_sectors;

@@ -322,6 +322,7 @@ static int read_now(struct sim_op *o)
     struct sim_world *w = o->w;
     uint64_t len = o->len;
     int err = fault(o, w->cfg.faults.eio_read, -EIO);
+    w->stats.unreadable_reads += err != 0;
     if (err)
         return err;
     if (sim_chance(w, STREAM_DISK, w->cfg.faults.short_read))
