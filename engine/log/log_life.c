@@ -145,7 +145,7 @@ static void drain(struct log *l, enum log_op op)
 {
     SL_ASSERT(l->gate.op == op);
     ahead_forget(l);
-    FIBER_AWAIT(&l->env->changed, UINT64_MAX, !l->gate.inside);
+    log_await_idle(l, UINT64_MAX);
     ahead_forget(l); // a roll may have been among them
     list_remove(&l->confirm_node);
 }

@@ -475,16 +475,21 @@ static void test_seals(void **state)
 
 static void nothing(struct later_work *w, bool go) {}
 
-// An error of a sealed segment's sync is never tried again (S8).
-static void seal_fails(struct broker *b)
+static void hold_a_seal_back(struct broker *b)
 {
-    struct log_home home = {.env = &b->s->env};
-    struct later_work w;
     open_topic(b, 1);
     b->s->env.seals.most = 0;
     fill(b, 0);
     roll(b, 0);
     wait_ms(500);
+}
+
+// An error of a sealed segment's sync is never tried again (S8).
+static void seal_fails(struct broker *b)
+{
+    struct log_home home = {.env = &b->s->env};
+    struct later_work w;
+    hold_a_seal_back(b);
     sim_world_faults(b->w)->eio_sync = 1000 * 1000;
     b->s->env.seals.most = 1;
     later_work_init(&w, &home, nothing);
@@ -509,11 +514,7 @@ static void fail_during_seal(struct broker *b)
 {
     struct log_home home = {.env = &b->s->env};
     struct later_work w;
-    open_topic(b, 1);
-    b->s->env.seals.most = 0;
-    fill(b, 0);
-    roll(b, 0);
-    wait_ms(500);
+    hold_a_seal_back(b);
     sim_disk_slow_drive(b->host, 0, T_SECOND / 10);
     b->s->env.seals.most = 1;
     later_work_init(&w, &home, nothing);
