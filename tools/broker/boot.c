@@ -293,10 +293,11 @@ static void listen_fiber(void *arg)
     int rc = cfg_clustered(b->cfg) && await(b, &b->registered)
                  ? net_listen_controller(run.net, err, sizeof(err))
                  : 0;
-    if (!rc && !await(b, &b->admitted))
+    // The first net service makes the pages of the metrics endpoint, which must not say "starting" once a client has been served.
+    if (!rc && !(await(b, &b->admitted) && (run.net == b->nets[0] || await(b, &b->first_listens))))
         return;
-    if (!rc)
-        rc = net_listen(run.net, err, sizeof(err));
+    if (!rc && !(rc = net_listen(run.net, err, sizeof(err))))
+        b->first_listens = true;
     if (rc) {
         b->failed = rc;
         sl_log(SL_ERROR, "broker", "%s", err);

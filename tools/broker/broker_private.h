@@ -120,9 +120,10 @@ struct broker {
     char text[1024];
     uint32_t shards_started;
     _Atomic uint32_t shards_ready;
-    _Atomic int failed;      // first error after boot
-    _Atomic bool registered; // the controller has appended what a start appends
-    _Atomic bool admitted;   // clients may come
+    _Atomic int failed;         // first error after boot
+    _Atomic bool registered;    // the controller has appended what a start appends
+    _Atomic bool admitted;      // clients may come
+    _Atomic bool first_listens; // nets[0] accepts clients
     _Atomic uint32_t listening;
 };
 

@@ -9,8 +9,10 @@ import shlex
 import signal
 import socket
 import subprocess
+import time
+import urllib.request
 
-from lib import batch, wire
+from lib import batch, threads, wire
 from lib.results import check, require, same
 from lib.wait import free_port, wait_until
 
@@ -158,6 +160,26 @@ def service_manager(ctx):
         b.stop()
 
 
+def metrics_with_clients(ctx):
+    """Each network thread opens the port for itself, and only the first one makes the pages. They drift apart during a long wait."""
+    endpoint = f"127.0.0.1:{free_port()}"
+    controller, b = ctx.broker(SMALL, "controller", start=False), ctx.broker(SMALL, "metrics", start=False)
+    quorum = without_quorum(b) | {"controller.quorum.voters": f"1@{controller.bootstrap}"}
+    controller.config |= quorum | {"process.roles": "controller", "listeners": f"CONTROLLER://{controller.bootstrap}"}
+    b.config |= quorum | {"process.roles": "broker", "listeners": f"PLAINTEXT://{b.bootstrap}", "node.id": 2}
+    b.config |= threads.fused(8) | {"sluice.shards": 1, "sluice.metrics.listener": endpoint}
+    controller.start()
+    for _ in range(6):
+        controller.proc.send_signal(signal.SIGSTOP)
+        b.spawn()
+        time.sleep(2)
+        controller.proc.send_signal(signal.SIGCONT)
+        wait_until(b.serving, b.start_limit, "the broker to serve", step=0.0005, max_step=0.0005)
+        with urllib.request.urlopen(f"http://{endpoint}/metrics", timeout=PATIENCE) as page:
+            same(200, page.status, "status of /metrics once a client has been served")
+        b.stop()
+
+
 def mounted(source, target, options):
     """A wrapper that gives the broker a mount of its own, as systemd does."""
     mount = shlex.join(["mount", "--bind", "-o", options, str(source), str(target)])
@@ -204,6 +226,7 @@ def run(ctx):
     if ctx.upstream:
         return
     ctx.results.run("starting/service-manager", lambda: service_manager(ctx), ctx.logs)
+    ctx.results.run("starting/metrics-with-clients", lambda: metrics_with_clients(ctx), ctx.logs)
     ctx.results.run("starting/new-volumes", lambda: new_volumes(ctx), ctx.logs)
     wrappers = {"": []}
     if subprocess.run([*AS_INIT, "true"], capture_output=True, check=False).returncode == 0:

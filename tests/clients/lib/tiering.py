@@ -6,7 +6,6 @@ import pathlib
 import signal
 import subprocess
 import tempfile
-import urllib.error
 import urllib.request
 
 from . import batch, drivers, wire
@@ -172,16 +171,8 @@ def limit_reads(broker, bytes_per_second):
 
 def metric(broker, name):
     """By its name and labels, of a broker with `config`."""
-    def scrape():
-        try:
-            with urllib.request.urlopen(f"http://{broker.config['sluice.metrics.listener']}/metrics", timeout=LIMIT) as page:
-                return page.read().decode()
-        except urllib.error.HTTPError as e:  # Another network thread may serve clients before the endpoint's thread does.
-            if "the broker is starting" not in e.reason:
-                raise
-            return None
-
-    return next(float(line.split()[-1]) for line in wait_until(scrape, LIMIT, "the metrics").splitlines() if line.startswith(f"{name} "))
+    with urllib.request.urlopen(f"http://{broker.config['sluice.metrics.listener']}/metrics", timeout=LIMIT) as page:
+        return next(float(line.split()[-1]) for line in page.read().decode().splitlines() if line.startswith(f"{name} "))
 
 
 def failures(broker):
