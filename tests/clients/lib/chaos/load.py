@@ -54,7 +54,8 @@ class Load:
         draw = random.Random(f"{seed}/caching")
         self.caching = [topic for topic, chance in MAY_CACHE.items() if draw.random() < chance]
         site.say(f"write caching: {self.caching}")
-        self.create(JAVA_TOPIC, TIERED)
+        # By their own timestamps, records that waited out an outage leave the disk at once, and a resent batch cannot be compared.
+        self.create(JAVA_TOPIC, [*TIERED, "message.timestamp.type=LogAppendTime"])
         command = site.cluster.java(SMALL_JVM, "Steady", site.cluster.bootstrap, JAVA_TOPIC, str(PARTITIONS))
         self.java = Traffic(site.cluster, "java", command)
         stack.callback(self.java.proc.wait)
