@@ -432,7 +432,7 @@ part_timed() {
 # Several nodes, ours and upstream's: killed, cut off and replaced under load.
 part_cluster() {
     local args=() round
-    long && args+=(--long)
+    long && args+=(--long --jobs 3) # the cases wait most of the time
     programs release # for libfaketime, which does not work with sanitizers
     programs asan
     by_case tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
