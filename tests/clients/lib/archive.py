@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import json
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 from . import drivers, tiering, wire
@@ -23,6 +24,7 @@ class Archive:
         self.idle, self.started, self.numbers = {JAVA: [], LIBRDKAFKA: []}, [], itertools.count()
         self.pool = ThreadPoolExecutor(8)
         self.written, self.middle = [], None
+        self.writes_to = {}  # the client's process by its output file
 
     def close(self):
         for driver in self.started:
@@ -81,6 +83,7 @@ class Archive:
         if by_time:  # librdkafka does not repeat that lookup when a leader that was just elected is not ready, with Kafka either
             wait_until(lambda: all(self.is_led(bootstrap, p) for p in range(PARTITIONS)), LIMIT, f"leaders of {self.topic}")
         with self.client(kind) as driver:
+            self.writes_to[out] = driver.proc
             driver.call("consume", 4 * LIMIT, out=str(out), timeout_s=3 * LIMIT, props=props, **where)
         got = [json.loads(line) for line in out.read_text().splitlines()]
         want = [r for r, kept in self.written if (kept or not committed) and (not by_time or r["t"] >= self.middle)]
@@ -99,7 +102,19 @@ class Archive:
 
         def progress():
             before = {out: out.stat().st_size for out in readers}
-            wait_until(lambda: all(r.done() or out.stat().st_size > before[out] for out, r in readers.items()), LIMIT, "readers to go on")
+            ahead = set()
+
+            def all_went_on():
+                # A reader that has gone on waits for the others, or it would reach its end while a JVM starts on a busy machine.
+                for out in readers.keys() - ahead:
+                    if out.stat().st_size > before[out]:
+                        self.writes_to[out].send_signal(signal.SIGSTOP)
+                        ahead.add(out)
+                return all(reader.done() or out in ahead for out, reader in readers.items())
+
+            wait_until(all_went_on, LIMIT, "readers to go on", max_step=0.05)
+            for out in ahead:
+                self.writes_to[out].send_signal(signal.SIGCONT)
             for reader in readers.values():
                 check(not reader.done() or reader.result(), "a reader had ended before the fault")
 
