@@ -171,7 +171,8 @@ def sample(node):
         "mappings": len((proc / "maps").read_text().splitlines()),
         "files": sum(len(dirs) + len(files) for _, dirs, files in os.walk(node.data)),
         "fetch sessions": next(int(line.split()[1]) for line in page if line.startswith('sluice_limit_used{limit="fetch_sessions"}')),
-        "metric series": len(page),
+        # An API's 25 series appear with its first request, which an election or a new block of producer ids can cause at any time.
+        "metric series": sum(not line.startswith("sluice_request_duration_ns") for line in page),
     }
 
 
