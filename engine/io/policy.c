@@ -138,8 +138,9 @@ bool policy_is_behind(uint64_t credit, uint32_t max_group)
     return credit > 4 * (uint64_t)max_group;
 }
 
-uint64_t policy_yielding_window(uint64_t wanted, uint64_t depth)
+uint64_t policy_yielding_window(uint64_t wanted, uint64_t depth, bool direct)
 {
-    uint64_t overdue = wanted - SL_MIN(wanted, (uint64_t)POLICY_YIELDED_BYTES / 2);
+    // Direct writes earn hardly any credit, so what is left from the journal's path does not grow. Each of them queues several times.
+    uint64_t overdue = direct ? 0 : wanted - SL_MIN(wanted, (uint64_t)POLICY_YIELDED_BYTES / 2);
     return SL_MAX(depth > 2 * (uint64_t)DISK_REQUEST_BYTES ? SL_MIN(depth, wanted) : 0, overdue);
 }

@@ -76,6 +76,7 @@ double policy_ripe_rate(bool returning);
 // Whether appends wait for write-back that has this unspent credit. `max_group`: the largest commit group.
 bool policy_is_behind(uint64_t credit, uint32_t max_group);
 // The bytes that write-back may have in flight while it yields to commits, if it wants `wanted` and background work may have `depth`.
-uint64_t policy_yielding_window(uint64_t wanted, uint64_t depth);
+// `direct`: the disk's path.
+uint64_t policy_yielding_window(uint64_t wanted, uint64_t depth, bool direct);
 
 #endif

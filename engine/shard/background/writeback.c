@@ -109,7 +109,7 @@ static uint64_t window_for_credit(const struct shard *s)
     uint64_t depth = disk_depth(d, reactor_now(s->r));
     if (depth < wanted)
         write_path_writeback_waits(&d->path);
-    uint64_t bytes = policy_yielding_window(wanted, depth);
+    uint64_t bytes = policy_yielding_window(wanted, depth, write_path_is_direct(&d->path));
     return bytes > IOSCHED_CALM_BYTES ? bytes : 0;
 }
 

@@ -104,8 +104,19 @@ static void write_back_that_is_late_gains_on_the_journal(void **state)
         assert_true(rate >= 0 && policy_oldest_rate(later, returning) >= rate);
         assert_true(age <= 1.01 || rate > 1);
         assert_true(policy_ripe_rate(returning) > 0);
-        uint64_t wanted = draw(&g, 30), window = policy_yielding_window(wanted, draw(&g, 23));
+        uint64_t wanted = draw(&g, 30), window = policy_yielding_window(wanted, draw(&g, 23), false);
         assert_true(window <= wanted && wanted - window <= POLICY_YIELDED_BYTES);
+    }
+}
+
+static void write_back_keeps_to_the_budget_beside_direct_writes(void **state)
+{
+    (void)state;
+    struct sl_rand g;
+    sl_rand_seed(&g, 6);
+    for (int i = 0; i < DRAWS; i++) {
+        uint64_t wanted = draw(&g, 30), depth = draw(&g, 23);
+        assert_true(policy_yielding_window(wanted, depth, true) <= depth);
     }
 }
 
@@ -115,6 +126,7 @@ int main(void)
                                        cmocka_unit_test(an_idle_disk_is_not_busy_and_a_full_one_is),
                                        cmocka_unit_test(every_direct_write_starts_in_the_end),
                                        cmocka_unit_test(small_backlogs_stay_in_the_journal),
-                                       cmocka_unit_test(write_back_that_is_late_gains_on_the_journal)};
+                                       cmocka_unit_test(write_back_that_is_late_gains_on_the_journal),
+                                       cmocka_unit_test(write_back_keeps_to_the_budget_beside_direct_writes)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
