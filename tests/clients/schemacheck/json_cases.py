@@ -1,6 +1,6 @@
 """JSON Schema against Python's validator: where we say compatible, it must find no value that only the writer accepts.
 
-The schemas leave out what docs/REGISTRY.md lists as accepted without proof.
+The schemas leave out what docs/internals/schemas.md lists as accepted without proof.
 """
 
 import copy

@@ -1,4 +1,4 @@
-// JSON Schema: a compatible and an incompatible case for each rule in docs/REGISTRY.md, the text, and refusals.
+// JSON Schema: a compatible and an incompatible case for each rule in docs/internals/schemas.md, the text, and refusals.
 #include "cases.h"
 
 #define STRING                     "{'type':'string'}"

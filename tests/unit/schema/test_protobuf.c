@@ -1,4 +1,4 @@
-// Protobuf: a compatible and an incompatible case for each rule in docs/REGISTRY.md, the text, and refusals.
+// Protobuf: a compatible and an incompatible case for each rule in docs/internals/schemas.md, the text, and refusals.
 #include "cases.h"
 
 #define P3(body)   "syntax = 'proto3'; " body

@@ -1,4 +1,4 @@
-// Whether a reader's Protobuf schema can read what a writer's wrote. docs/REGISTRY.md lists the rules.
+// Whether a reader's Protobuf schema can read what a writer's wrote. docs/internals/schemas.md lists the rules.
 #include <set>
 
 #include "tools/schema/protobuf/protofile_private.h"
