@@ -108,7 +108,7 @@ static const char *const STORIES[SL_CANARY_COUNT] = {
     [SL_CANARY_SLOW_DIRECT_KEPT] = "--shapes"
         SET("in-flight=700,value-bytes=1100,partitions=64,latency-us=550"),
     [SL_CANARY_WRITEBACK_HURRIES] = "--shapes" SET("new-load=1,load-percent=78,partitions=9,value-bytes=115000,latency-us=1400"),
-    [SL_CANARY_CHECK_BESIDE_WRITEBACK] = "--shapes" SET("new-load=1,load-percent=78,partitions=54,value-bytes=115000,latency-us=1300"),
+    [SL_CANARY_CHECK_BESIDE_WRITEBACK] = "--shapes" SET("new-load=1,load-percent=82,partitions=30,value-bytes=150000,latency-us=1500"),
     [SL_CANARY_READS_NOT_COUNTED] = "--shapes"
         SET("paced=1,load-percent=40,partitions=4,value-bytes=60000,latency-us=2000"),
     [SL_CANARY_READER_FORCES_DIRECT] = "--shapes" SET("beside=1,disk-scale=2,load-percent=19,latency-us=1000"),
