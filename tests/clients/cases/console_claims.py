@@ -141,6 +141,7 @@ class Claims(Forms):
     def emptied(self):
         self.put("busy", b"a", b"b", b"c")
         self.open("topic", name="busy")
+        self.b.sees("Records\n3\n")  # The console's counts can be a second old, and so from before the write.
         self.b.click("Empty")
         self.b.sees("3 records (")
         self.cli.run("produce", "busy", data=b"d\ne\n")

@@ -376,6 +376,7 @@ def tiered_several(ctx):
 
 def under_kafka(ctx):
     ours, kafka = pair(ctx, "kafka", (ctx.kind, "upstream"), CONFIG)
+    kafka.config["broker.session.timeout.ms"] = 9000  # With less, a busy machine fences Kafka's broker, which then logs an error.
     ours.start()
     lose_ends(ours)
     end = write_more(ours, END)
