@@ -262,7 +262,9 @@ def recalled(ctx, name, embedded):
 
 def check_whole(ctx, broker, expected):
     check("version=1\n" in (broker.data / "meta.properties").read_text(), "the data format")
-    same([], [p.name for p in broker.data.rglob("*") if "sluice.tier" in p.name or "recall" in p.name], "files of tiering")
+    left = [p for p in broker.data.rglob("*") if "sluice.tier" in p.name or "recall" in p.name]
+    # Once a start has had to infer a log start, the list of those stays, without rows. Kafka ignores it.
+    same([], [p.name for p in left if p.name != "sluice.tier.starts" or p.read_text() != "0\n0\n"], "files of tiering")
     Cli(ctx, "").run("log", "check", broker.data)
     broker.config["remote.log.storage.system.enable"] = "false"
     broker.start()
