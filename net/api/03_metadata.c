@@ -48,7 +48,20 @@ static bool lingers(const struct req *r, const struct meta_broker *b)
     return reactor_now(r->net->r) < b->listed_until && conn_endpoint(r->conn, b);
 }
 
-// After the topics: a suspended broker lists itself only if it is one of their leaders.
+// A suspended broker leaves itself out, so that clients turn to other brokers, unless it is a leader in this response. But librdkafka can
+// deadlock when a broker that it fetches from leaves the list, and other brokers may bring it back many times a second. So for that client
+// the broker stays listed, and ends the connection instead.
+static bool lists_itself(struct req *r, const struct kp_metadata_response *out, const struct meta_broker *own)
+{
+    if (names_leader(out, own->id))
+        return true;
+    if (own->fenced || !conn_endpoint(r->conn, own) || !census_is_librdkafka(&r->conn->seen))
+        return false;
+    r->close_why = "this broker is suspended, and sends the client to other brokers";
+    return true;
+}
+
+// Call it after add_topics.
 static void add_brokers(struct req *r, struct kp_metadata_response *out)
 {
     const struct meta_image *img = net_image(r->net);
@@ -57,7 +70,7 @@ static void add_brokers(struct req *r, struct kp_metadata_response *out)
         const struct meta_endpoint *ep;
         const struct meta_broker *b = api_live_broker(r, img->brokers[i].id, &ep);
         if (!b && (lingers(r, &img->brokers[i]) ||
-                   (img->brokers[i].id == img->node_id && names_leader(out, img->node_id)))) {
+                   (img->brokers[i].id == img->node_id && lists_itself(r, out, &img->brokers[i])))) {
             b = &img->brokers[i];
             ep = conn_endpoint(r->conn, b);
         }

@@ -130,6 +130,13 @@ static void count_client(struct conn *c, bool counts)
     c->seen.counted = counts;
 }
 
+bool census_is_librdkafka(const struct census_seen *seen)
+{
+    static const char PLAIN[] = "librdkafka ", WRAPPER[] = "confluent-kafka-";
+    return !strncmp(seen->software, PLAIN, strlen(PLAIN)) ||
+           !strncmp(seen->software, WRAPPER, strlen(WRAPPER));
+}
+
 // Kafka's brokers do not name themselves, and are known by their markers and their fetches.
 void census_request(const struct req *r)
 {

@@ -1,10 +1,11 @@
 """Three nodes of ours under load (lib/traffic.py), while they are killed, frozen and cut off."""
 
+import contextlib
 import random
 import signal
 import time
 
-from lib import batch, network
+from lib import batch, network, spec
 from lib.cluster import BOTH, QUICK, Cluster, run, three
 from lib.results import check, same
 from lib.traffic import under_load
@@ -52,6 +53,18 @@ def pauses(ctx):
             c.whole()
 
 
+def lists_itself_for_librdkafka(c, suspended):
+    """librdkafka can deadlock when a broker leaves the list and returns, so the end of the connection sends it away instead."""
+    for software in ("librdkafka", "confluent-kafka-python"):
+        with contextlib.closing(spec.Caller(c.apis, suspended.host, suspended.port)) as caller:
+            caller.call("ApiVersions", 3, {"ClientSoftwareName": software, "ClientSoftwareVersion": "2.16.0"})
+            for topic, leader in (("alone", suspended.id), ("shared", -1)):
+                got = caller.call("Metadata", 9, {"Topics": [{"Name": topic}]})
+                check(suspended.id in [b["NodeId"] for b in got["Brokers"]], f"it leaves itself out for {software}")
+                same(leader, got["Topics"][0]["Partitions"][0]["LeaderId"], f"leader of {topic}")
+            same(b"", caller.conn.sock.recv(1), "what follows a response that names no partition of the broker")
+
+
 def last_broker(ctx):
     """Two of three nodes respond to nothing. A real client still reads the partition that only the third has."""
     c = three(ctx, QUICK)
@@ -67,6 +80,7 @@ def last_broker(ctx):
         c.until(lambda: connection.fetch("shared", 0, 0).error == 6, "NOT_LEADER_OR_FOLLOWER for the replicated partition")
         same(6, connection.produce("alone", 0, batch.encode([b"new"])).error, "error of Produce")
         check(last.id not in [b[0] for b in connection.metadata(["shared"]).brokers], "it lists itself without leading anything")
+    lists_itself_for_librdkafka(c, last)
     same("kept\n", run(["kcat", "-C", "-b", last.bootstrap, "-t", "alone", "-e", "-q"]), "what kcat reads")
     for n in others:
         n.proc.send_signal(signal.SIGCONT)
