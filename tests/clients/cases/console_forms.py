@@ -216,6 +216,7 @@ class Forms(Tour):
         self.enter()
         self.broker.stop()  # which empties its memory of the records
         self.broker.config["sluice.pool.bytes"] = 32 << 20  # any reader fills the read cache, which could otherwise hold the whole topic
+        self.broker.binary = self.ctx.unsanitized("sluiced")  # a sanitizer keeps what is freed
         self.broker.start()
         keep_up(self.broker)
         b.sees("Read only")  # the session has ended with the broker
