@@ -185,7 +185,7 @@ def many_keys(m, name):
     """They take more memory than the command may use."""
 
     def limited(*options):
-        line = [m.ctx.build / "sluice", "mirror", "failback", m.file, *AT_ONCE, *options, *m.args]
+        line = [m.ctx.unsanitized("sluice"), "mirror", "failback", m.file, *AT_ONCE, *options, *m.args]
         return subprocess.run(line, stdin=subprocess.DEVNULL, capture_output=True, text=True, env=m.env, timeout=300, check=False,
                               preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_DATA, (64 << 20,) * 2))  # fmt: skip
 
