@@ -577,7 +577,7 @@ static bool may_start(const struct conn *c, const struct req *r)
     if (list_empty(&c->requests))
         return true;
     const struct req *last = list_entry(c->requests.prev, struct req, node);
-    if (last->close_why) // if it was dropped, this one would overtake its records or offsets
+    if (last->close_why) // it was dropped, and this one would overtake its records or offsets
         return false;
     if (r->api->overlaps)
         return last->api->overlaps && may_overlap(c->net, c->net->overlapped.started) &&

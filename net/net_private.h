@@ -171,7 +171,7 @@ struct req {
     enum pace_pins
         pins; // what on_free gives back to shards; set before the response, whose splices then lie in extents
     struct out_item *answer; // NULL with done: no response
-    const char *close_why;   // with done: the connection ends here, after the response if there is one
+    const char *close_why;   // with done: the connection ends here
 };
 
 // ---- handlers ----------------------------------------------------------------------------------------------------------

@@ -131,7 +131,7 @@ static void leave(struct conn *c, struct req *r)
     c->net->pipelined_bytes -= r->pipelined_bytes;
     c->net->overlapped.started -= r->overlapped.started;
     if (r->close_why)
-        conn_end(c, r->close_why, !it);
+        conn_end(c, r->close_why, true);
     req_stamp(r, REQ_ANSWERED);
     if (!it || c->muted || c->closing) // the slowest requests are those whose clients have given up
         req_stages_count(r, false);

@@ -49,16 +49,14 @@ static bool lingers(const struct req *r, const struct meta_broker *b)
 }
 
 // A suspended broker leaves itself out, so that clients turn to other brokers, unless it is a leader in this response. But librdkafka can
-// deadlock when a broker that it fetches from leaves the list, and other brokers may bring it back many times a second. So for that client
-// the broker stays listed, and ends the connection instead.
-static bool lists_itself(struct req *r, const struct kp_metadata_response *out, const struct meta_broker *own)
+// deadlock when a broker leaves the list just after it has returned. A client that connects during the suspension may have been sent back
+// by another broker, so librdkafka is not sent away again.
+static bool lists_itself(const struct req *r, const struct kp_metadata_response *out,
+                         const struct meta_broker *own)
 {
-    if (names_leader(out, own->id))
-        return true;
-    if (own->fenced || !conn_endpoint(r->conn, own) || !census_is_librdkafka(&r->conn->seen))
-        return false;
-    r->close_why = "this broker is suspended, and sends the client to other brokers";
-    return true;
+    const struct census_seen *seen = &r->conn->seen;
+    return names_leader(out, own->id) || (seen->came_during_suspension && census_is_librdkafka(seen) &&
+                                          !own->fenced && conn_endpoint(r->conn, own));
 }
 
 // Call it after add_topics.

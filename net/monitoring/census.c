@@ -143,6 +143,8 @@ void census_request(const struct req *r)
     struct census_seen *seen = &r->conn->seen;
     enum census_kind kind = kind_of(r->key);
     seen->requests[kind]++;
+    if (r->key == KEY_API_VERSIONS || seen->came_during_suspension)
+        seen->came_during_suspension = health_suspended(r->net->cfg.health);
     if (!seen->client[0])
         copy_client(seen->client, r->client_id);
     if (seen->follower || r->key == KEY_WRITE_TXN_MARKERS)

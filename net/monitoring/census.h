@@ -17,6 +17,8 @@ struct census_seen {
     bool counted;         // in health.clients
     bool api_versions_v0; // it has sent that version
     bool refused;         // its authentication has failed, or it tried to do without
+    // Its ApiVersions and all later requests have found the broker suspended.
+    bool came_during_suspension;
 };
 struct census_row {
     struct census_seen seen;

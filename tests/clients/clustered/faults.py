@@ -53,16 +53,18 @@ def pauses(ctx):
             c.whole()
 
 
-def lists_itself_for_librdkafka(c, suspended):
-    """librdkafka can deadlock when a broker leaves the list and returns, so the end of the connection sends it away instead."""
-    for software in ("librdkafka", "confluent-kafka-python"):
-        with contextlib.closing(spec.Caller(c.apis, suspended.host, suspended.port)) as caller:
-            caller.call("ApiVersions", 3, {"ClientSoftwareName": software, "ClientSoftwareVersion": "2.16.0"})
-            for topic, leader in (("alone", suspended.id), ("shared", -1)):
-                got = caller.call("Metadata", 9, {"Topics": [{"Name": topic}]})
-                check(suspended.id in [b["NodeId"] for b in got["Brokers"]], f"it leaves itself out for {software}")
-                same(leader, got["Topics"][0]["Partitions"][0]["LeaderId"], f"leader of {topic}")
-            same(b"", caller.conn.sock.recv(1), "what follows a response that names no partition of the broker")
+def client_named(c, node, software):
+    caller = spec.Caller(c.apis, node.host, node.port)
+    caller.call("ApiVersions", 3, {"ClientSoftwareName": software, "ClientSoftwareVersion": "2.16.0"})
+    return caller
+
+
+def is_listed(caller, node):
+    """In a response that names no leader for the node's replicated partition."""
+    with contextlib.closing(caller):
+        got = caller.call("Metadata", 9, {"Topics": [{"Name": "shared"}]})
+    same(-1, got["Topics"][0]["Partitions"][0]["LeaderId"], "the leader")
+    return node.id in [b["NodeId"] for b in got["Brokers"]]
 
 
 def last_broker(ctx):
@@ -73,6 +75,7 @@ def last_broker(ctx):
     c.create("shared", 1, [last, *others])
     c.write("alone", b"kept")
     c.prefer()
+    earlier = client_named(c, last, "librdkafka")
     for n in others:
         n.proc.send_signal(signal.SIGSTOP)
     c.until(lambda: "this broker is isolated" in last.said(), "node 3 to suspend itself")
@@ -80,7 +83,10 @@ def last_broker(ctx):
         c.until(lambda: connection.fetch("shared", 0, 0).error == 6, "NOT_LEADER_OR_FOLLOWER for the replicated partition")
         same(6, connection.produce("alone", 0, batch.encode([b"new"])).error, "error of Produce")
         check(last.id not in [b[0] for b in connection.metadata(["shared"]).brokers], "it lists itself without leading anything")
-    lists_itself_for_librdkafka(c, last)
+    check(not is_listed(earlier, last), "librdkafka is not sent away")
+    for software in ("librdkafka", "confluent-kafka-python"):
+        check(is_listed(client_named(c, last, software), last), f"{software} is sent away again, which can deadlock it")
+    check(not is_listed(client_named(c, last, "apache-kafka-java"), last), "Java's client is not sent away")
     same("kept\n", run(["kcat", "-C", "-b", last.bootstrap, "-t", "alone", "-e", "-q"]), "what kcat reads")
     for n in others:
         n.proc.send_signal(signal.SIGCONT)
