@@ -48,18 +48,7 @@ static bool lingers(const struct req *r, const struct meta_broker *b)
     return reactor_now(r->net->r) < b->listed_until && conn_endpoint(r->conn, b);
 }
 
-// A suspended broker leaves itself out, so that clients turn to other brokers, unless it is a leader in this response. But librdkafka can
-// deadlock when a broker leaves the list just after it has returned. A client that connects during the suspension may have been sent back
-// by another broker, so librdkafka is not sent away again.
-static bool lists_itself(const struct req *r, const struct kp_metadata_response *out,
-                         const struct meta_broker *own)
-{
-    const struct census_seen *seen = &r->conn->seen;
-    return names_leader(out, own->id) || (seen->came_during_suspension && census_is_librdkafka(seen) &&
-                                          !own->fenced && conn_endpoint(r->conn, own));
-}
-
-// Call it after add_topics.
+// After the topics: a suspended broker lists itself only if it is one of their leaders.
 static void add_brokers(struct req *r, struct kp_metadata_response *out)
 {
     const struct meta_image *img = net_image(r->net);
@@ -68,7 +57,7 @@ static void add_brokers(struct req *r, struct kp_metadata_response *out)
         const struct meta_endpoint *ep;
         const struct meta_broker *b = api_live_broker(r, img->brokers[i].id, &ep);
         if (!b && (lingers(r, &img->brokers[i]) ||
-                   (img->brokers[i].id == img->node_id && lists_itself(r, out, &img->brokers[i])))) {
+                   (img->brokers[i].id == img->node_id && names_leader(out, img->node_id)))) {
             b = &img->brokers[i];
             ep = conn_endpoint(r->conn, b);
         }

@@ -130,21 +130,12 @@ static void count_client(struct conn *c, bool counts)
     c->seen.counted = counts;
 }
 
-bool census_is_librdkafka(const struct census_seen *seen)
-{
-    static const char PLAIN[] = "librdkafka ", WRAPPER[] = "confluent-kafka-";
-    return !strncmp(seen->software, PLAIN, strlen(PLAIN)) ||
-           !strncmp(seen->software, WRAPPER, strlen(WRAPPER));
-}
-
 // Kafka's brokers do not name themselves, and are known by their markers and their fetches.
 void census_request(const struct req *r)
 {
     struct census_seen *seen = &r->conn->seen;
     enum census_kind kind = kind_of(r->key);
     seen->requests[kind]++;
-    if (r->key == KEY_API_VERSIONS || seen->came_during_suspension)
-        seen->came_during_suspension = health_suspended(r->net->cfg.health);
     if (!seen->client[0])
         copy_client(seen->client, r->client_id);
     if (seen->follower || r->key == KEY_WRITE_TXN_MARKERS)

@@ -17,8 +17,6 @@ struct census_seen {
     bool counted;         // in health.clients
     bool api_versions_v0; // it has sent that version
     bool refused;         // its authentication has failed, or it tried to do without
-    // Its ApiVersions and all later requests have found the broker suspended.
-    bool came_during_suspension;
 };
 struct census_row {
     struct census_seen seen;
@@ -55,8 +53,6 @@ void census_records(struct req *r, const struct sl_uuid *topic, int32_t partitio
 void census_batch(struct req *r, uint32_t records);
 // A request is done, and still has its client id.
 void census_finished(struct req *r);
-// Whether the client has named itself as librdkafka, or as one of Confluent's wrappers of it.
-bool census_is_librdkafka(const struct census_seen *seen);
 void census_closed(struct conn *c);
 void census_describe(const struct conn *c, struct census_row *row);
 

@@ -6,17 +6,18 @@
 
 #include <string.h>
 
-// By the software name in ApiVersions. aiokafka and kafka-go send ApiVersions 0, which has no
+// By the software name in ApiVersions. Confluent's clients wrap librdkafka. aiokafka and kafka-go send ApiVersions 0, which has no
 // name. With acks=0 aiokafka then sends Produce 7, and kafka-go Produce 8. Sarama does not watch idle sockets, but it keeps its
 // metadata for ten minutes: with a late close it loses the refused batch as well as its next write.
 static bool gains_by_early_close(const struct req *r)
 {
-    static const char *const PREFIXES[] = {"apache-kafka-java ", "kafka-python ", "sarama "};
+    static const char *const PREFIXES[] = {"apache-kafka-java ", "librdkafka ", "confluent-kafka-",
+                                           "kafka-python ", "sarama "};
     const struct census_seen *seen = &r->conn->seen;
     for (size_t i = 0; i < SL_ARRAY_LEN(PREFIXES); i++)
         if (!strncmp(seen->software, PREFIXES[i], strlen(PREFIXES[i])))
             return true;
-    return census_is_librdkafka(seen) || (!seen->software[0] && seen->api_versions_v0 && r->version == 7);
+    return !seen->software[0] && seen->api_versions_v0 && r->version == 7;
 }
 
 void unacked_note(const struct req *r, const struct sl_uuid *topic_id, int32_t partition)

@@ -1,11 +1,10 @@
 """Three nodes of ours under load (lib/traffic.py), while they are killed, frozen and cut off."""
 
-import contextlib
 import random
 import signal
 import time
 
-from lib import batch, network, spec
+from lib import batch, network
 from lib.cluster import BOTH, QUICK, Cluster, run, three
 from lib.results import check, same
 from lib.traffic import under_load
@@ -53,20 +52,6 @@ def pauses(ctx):
             c.whole()
 
 
-def client_named(c, node, software):
-    caller = spec.Caller(c.apis, node.host, node.port)
-    caller.call("ApiVersions", 3, {"ClientSoftwareName": software, "ClientSoftwareVersion": "2.16.0"})
-    return caller
-
-
-def is_listed(caller, node):
-    """In a response that names no leader for the node's replicated partition."""
-    with contextlib.closing(caller):
-        got = caller.call("Metadata", 9, {"Topics": [{"Name": "shared"}]})
-    same(-1, got["Topics"][0]["Partitions"][0]["LeaderId"], "the leader")
-    return node.id in [b["NodeId"] for b in got["Brokers"]]
-
-
 def last_broker(ctx):
     """Two of three nodes respond to nothing. A real client still reads the partition that only the third has."""
     c = three(ctx, QUICK)
@@ -75,7 +60,6 @@ def last_broker(ctx):
     c.create("shared", 1, [last, *others])
     c.write("alone", b"kept")
     c.prefer()
-    earlier = client_named(c, last, "librdkafka")
     for n in others:
         n.proc.send_signal(signal.SIGSTOP)
     c.until(lambda: "this broker is isolated" in last.said(), "node 3 to suspend itself")
@@ -83,10 +67,6 @@ def last_broker(ctx):
         c.until(lambda: connection.fetch("shared", 0, 0).error == 6, "NOT_LEADER_OR_FOLLOWER for the replicated partition")
         same(6, connection.produce("alone", 0, batch.encode([b"new"])).error, "error of Produce")
         check(last.id not in [b[0] for b in connection.metadata(["shared"]).brokers], "it lists itself without leading anything")
-    check(not is_listed(earlier, last), "librdkafka is not sent away")
-    for software in ("librdkafka", "confluent-kafka-python"):
-        check(is_listed(client_named(c, last, software), last), f"{software} is sent away again, which can deadlock it")
-    check(not is_listed(client_named(c, last, "apache-kafka-java"), last), "Java's client is not sent away")
     same("kept\n", run(["kcat", "-C", "-b", last.bootstrap, "-t", "alone", "-e", "-q"]), "what kcat reads")
     for n in others:
         n.proc.send_signal(signal.SIGCONT)
