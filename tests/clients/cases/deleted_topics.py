@@ -180,7 +180,7 @@ def give_way(ctx, broker, disk):
 
     def journal_bytes():
         with contextlib.suppress(FileNotFoundError):
-            return sum(f.stat().st_blocks * 512 for f in broker.data.glob("sluice.journal.d/*"))
+            return sum(f.stat().st_blocks * 512 for f in broker.data.glob("sluice.journal.d/*.journal"))
         return 0
 
     def restart():
@@ -188,7 +188,8 @@ def give_way(ctx, broker, disk):
         broker.stop()
         disk.filler.unlink(missing_ok=True)
         broker.start()
-        wait_until(lambda: journal_bytes() >= 21 << 20, 60, "eight journal files and the ballast")
+        wait_until(lambda: journal_bytes() >= 16 << 20 and (broker.data / "sluice.journal.d/ballast").exists(), 60,
+                   "eight journal files and the ballast")
 
     def leave_short():
         space = os.statvfs(disk.dir)
