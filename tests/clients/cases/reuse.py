@@ -141,7 +141,7 @@ def kill_under_load(p, records):
 
 
 def earlier_release_after_kill(ctx):
-    """It knows no marker. Its copy of the directory has to serve what this build serves."""
+    """It knows no marker. It has to refuse the crashed directory, and after a clean stop to serve what this build serves."""
     old = release.build_of(release.LAST_WITHOUT_REUSE, ctx.deps)
     draw = random.Random(1)
     marked = 0
@@ -155,7 +155,11 @@ def earlier_release_after_kill(ctx):
         earlier = ctx.broker(quiet, f"earlier-{i}", start=False)
         earlier.binary = old / "sluiced"
         shutil.copytree(p.broker.data, earlier.data)
+        earlier.spawn()
+        same(1, earlier.proc.wait(60), "exit status of the earlier release after the crash")
+        check("written by a newer version" in earlier.log_tail(), "it fails for another reason than the data format")
         p.broker.config |= quiet
+        earlier.data = p.broker.data
         served = []
         for broker in (p.broker, earlier):
             broker.start()
