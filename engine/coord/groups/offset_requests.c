@@ -221,13 +221,7 @@ static void note_cached(struct coord_req *q, struct kp_str topic, fetched_part *
     out->cached_n++;
 }
 
-// A deleted topic's offsets stay if their removal was interrupted. As in Kafka, a request with the topic's id does not get those.
-static bool is_of_other_topic(const struct offset_value *v, const struct sl_uuid *wanted)
-{
-    return !sl_uuid_is_zero(wanted) && !sl_uuid_is_zero(&v->topic_id) && !sl_uuid_eq(wanted, &v->topic_id);
-}
-
-static void fetched(struct coord_req *q, const fetched_topic *topic, fetched_part *o, int32_t partition,
+static void fetched(struct coord_req *q, struct kp_str topic, fetched_part *o, int32_t partition,
                     const struct offset_part *p)
 {
     *o = (fetched_part){.partition_index = partition,
@@ -236,12 +230,12 @@ static void fetched(struct coord_req *q, const fetched_topic *topic, fetched_par
                         .metadata = KP_STR_LIT("")};
     if (p && p->pending && q->require_stable) {
         o->error_code = KERR_UNSTABLE_OFFSET_COMMIT;
-    } else if (p && p->set && !is_of_other_topic(&p->v, &topic->topic_id)) {
+    } else if (p && p->set) {
         o->committed_offset = p->v.offset;
         o->committed_leader_epoch = p->v.leader_epoch;
         o->metadata = req_str(q, (struct kp_str){p->v.metadata, (int32_t)p->v.metadata_len});
         if (p->v.cached_epoch >= 0 && !SL_CANARY(OFFSET_BEYOND_LOSS))
-            note_cached(q, topic->name, o, p->v.cached_epoch);
+            note_cached(q, topic, o, p->v.cached_epoch);
     }
 }
 
@@ -259,7 +253,7 @@ static void fetch_asked(struct coord_req *q, const struct group *g, const fetch_
         bool possible = g && t->name.n <= TEXT_TOPIC_MAX; // a longer name is not hashed for each partition
         for (int32_t k = 0; k < o->partitions_n; k++) {
             int32_t part = t->partition_indexes[k];
-            fetched(q, o, &o->partitions[k], part,
+            fetched(q, o->name, &o->partitions[k], part,
                     possible ? offsets_find(&g->offsets, t->name, part) : NULL);
         }
     }
@@ -276,7 +270,7 @@ static void fetch_all(struct coord_req *q, const struct group *g, fetched_group 
         o->partitions = req_zalloc(q, t->n * sizeof(*o->partitions));
         for (uint32_t i = 0; i < t->n; i++)
             if (t->parts[i].set)
-                fetched(q, o, &o->partitions[o->partitions_n++], t->parts[i].partition, &t->parts[i]);
+                fetched(q, o->name, &o->partitions[o->partitions_n++], t->parts[i].partition, &t->parts[i]);
         out->topics_n += o->partitions_n > 0;
     }
 }

@@ -335,7 +335,6 @@ struct t_commit {
     int32_t generation, partition;
     int64_t offset, retention;
     int16_t version;
-    struct sl_uuid topic_id;
 };
 // The error of the request or of its partition.
 static inline int16_t t_commit_with(struct t_group *t, const char *group, struct t_commit c)
@@ -350,7 +349,6 @@ static inline int16_t t_commit_with(struct t_group *t, const char *group, struct
     m->topics = t_own(t, sizeof(*m->topics));
     m->topics_n = 1;
     m->topics[0].name = kp_str_of(c.topic ? c.topic : "t");
-    m->topics[0].topic_id = c.topic_id;
     m->topics[0].partitions = t_own(t, sizeof(*m->topics[0].partitions));
     m->topics[0].partitions_n = 1;
     m->topics[0].partitions[0].partition_index = c.partition;
@@ -371,8 +369,7 @@ static inline int16_t t_commit(struct t_group *t, const char *group, const char 
 }
 
 static inline struct kp_offset_fetch_response_offset_fetch_response_partitions
-t_fetch_by_id(struct t_group *t, const char *group, const char *topic, struct sl_uuid id, int32_t partition,
-              bool stable)
+t_fetch_one(struct t_group *t, const char *group, const char *topic, int32_t partition, bool stable)
 {
     struct kp_offset_fetch_request_offset_fetch_request_group *m = t_own(t, sizeof(*m));
     m->group_id = kp_str_of(group);
@@ -381,7 +378,6 @@ t_fetch_by_id(struct t_group *t, const char *group, const char *topic, struct sl
     m->topics = t_own(t, sizeof(*m->topics));
     m->topics_n = 1;
     m->topics[0].name = kp_str_of(topic);
-    m->topics[0].topic_id = id;
     m->topics[0].partition_indexes = t_own(t, sizeof(int32_t));
     m->topics[0].partition_indexes[0] = partition;
     m->topics[0].partition_indexes_n = 1;
@@ -397,12 +393,6 @@ t_fetch_by_id(struct t_group *t, const char *group, const char *topic, struct sl
     return ((const struct kp_offset_fetch_response_offset_fetch_response_group *)q->out)
         ->topics[0]
         .partitions[0];
-}
-
-static inline struct kp_offset_fetch_response_offset_fetch_response_partitions
-t_fetch_one(struct t_group *t, const char *group, const char *topic, int32_t partition, bool stable)
-{
-    return t_fetch_by_id(t, group, topic, (struct sl_uuid){0}, partition, stable);
 }
 
 static inline int64_t t_offset(struct t_group *t, const char *group, const char *topic, int32_t partition)

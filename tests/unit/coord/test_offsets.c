@@ -375,22 +375,6 @@ static void deleted_topic(void **s)
 }
 
 // Too many offsets for one operation. Until its step no group is shown them, though the topic exists again.
-// A topic's offsets stay if their coordinator is loading, or fails, while the topic is deleted.
-static void offsets_of_an_earlier_topic(void **s)
-{
-    const struct sl_uuid earlier = {{1}}, later = {{2}};
-    struct t_group *t = t_new();
-    assert_int_equal(
-        t_commit_with(t, "g", (struct t_commit){.generation = -1, .offset = 5, .topic_id = earlier}), 0);
-    assert_int_equal(t_commit(t, "without-id", "", -1, 6), 0);
-    t_restart(t);
-    assert_int_equal(t_fetch_by_id(t, "g", "t", later, 0, false).committed_offset, -1);
-    assert_int_equal(t_fetch_by_id(t, "g", "t", earlier, 0, false).committed_offset, 5);
-    assert_int_equal(t_offset(t, "g", "t", 0), 5);
-    assert_int_equal(t_fetch_by_id(t, "without-id", "t", later, 0, false).committed_offset, 6);
-    t_free(t);
-}
-
 static void deleted_topic_of_many_groups(void **s)
 {
     enum { GROUPS = 60, PARTITIONS = 50 };
@@ -509,7 +493,6 @@ int main(void)
         cmocka_unit_test(expiry),
         cmocka_unit_test(a_sweep_meets_many),
         cmocka_unit_test(deleted_topic),
-        cmocka_unit_test(offsets_of_an_earlier_topic),
         cmocka_unit_test(deleted_topic_of_many_groups),
         cmocka_unit_test(transactions),
         cmocka_unit_test(broken_records),
