@@ -30,6 +30,7 @@ TALKING=("basic-clients basic-kill9 clients" "hostile kill9 interop noring kafka
 # shellcheck disable=SC2034
 PORTLESS="basic-sim lint sim"
 COMPUTING_NICENESS=10
+LONG_CLUSTER_JOBS=3 # its cases wait most of the time
 
 # The package groups (packages.sh) that each part needs besides `build` and `scripts`. All are installed before any part starts:
 # a build that is configured while another part installs would lack what comes later.
@@ -432,7 +433,7 @@ part_timed() {
 # Several nodes, ours and upstream's: killed, cut off and replaced under load.
 part_cluster() {
     local args=() round
-    long && args+=(--long --jobs 3) # the cases wait most of the time
+    long && args+=(--long --jobs "$LONG_CLUSTER_JOBS")
     programs release # for libfaketime, which does not work with sanitizers
     programs asan
     by_case tests/clients/cluster "$BUILD/asan" --deps "$BUILD" "${args[@]}"
